@@ -123,7 +123,7 @@ export function requireString(input: CommandInput, name: string): string {
 }
 
 /** @throws UsageError with the possible values. */
-export function oneOf(input: CommandInput, name: string, values: readonly string[]): string {
+export function requireOneOf(input: CommandInput, name: string, values: readonly string[]): string {
   const value = requireString(input, name);
   if (!values.includes(value))
     throw new UsageError(`--${name} must be one of ${values.join(', ')}, not "${value}"`);
@@ -133,7 +133,7 @@ export function oneOf(input: CommandInput, name: string, values: readonly string
 /** The width of the help, which fits a standard terminal. */
 const helpWidth = 80;
 /** Longer flags have a line of their own. */
-const widestFlag = 26;
+const maxFlagWidth = 26;
 
 export function formatCommandHelp(command: Command): string {
   const description = command.description
@@ -141,7 +141,7 @@ export function formatCommandHelp(command: Command): string {
     .split('\n\n')
     .map((paragraph) => (paragraph.startsWith(' ') ? paragraph : foldText(paragraph, '', helpWidth)));
   const rows = [...command.flags.map(describeFlag), ['--help', 'Show this help.'] as const];
-  const width = Math.max(...rows.map(([left]) => left.length).filter((length) => length <= widestFlag));
+  const width = Math.max(...rows.map(([left]) => left.length).filter((length) => length <= maxFlagWidth));
   const flags = rows.map(([left, right]) => {
     const start = `  ${left.padEnd(width)}  `;
     return left.length <= width

@@ -1,6 +1,9 @@
 import type { Command, CommandEntry, ListedCommand } from './command.ts';
 
-/** The commands by the headings of the help. A process keeps all code that it loads, so this file imports none. */
+/**
+ * The commands, grouped by the headings of the help. Each is imported only when it runs, because a process keeps all
+ * code that it loads in memory.
+ */
 export const commandGroups: Readonly<Record<string, readonly CommandEntry[]>> = {
   'Set up': [
     {

@@ -9,15 +9,15 @@ export function foldText(text: string, first = '', width = pageWidth): string {
   const indent = ' '.repeat(first.length);
   const lines: string[] = [];
   let line = first;
-  let isFresh = true;
+  let isLineStart = true;
   for (const word of text.split(/\s+/)) {
-    if (!isFresh && line.length + 1 + word.length > width) {
+    if (!isLineStart && line.length + 1 + word.length > width) {
       lines.push(line);
       line = indent;
-      isFresh = true;
+      isLineStart = true;
     }
-    line += isFresh ? word : ` ${word}`;
-    isFresh = false;
+    line += isLineStart ? word : ` ${word}`;
+    isLineStart = false;
   }
-  return [...lines, line].map((each) => each.trimEnd()).join('\n');
+  return [...lines, line].map((row) => row.trimEnd()).join('\n');
 }

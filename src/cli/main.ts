@@ -5,7 +5,7 @@ import { completePlugin, runCommandLine } from './run.ts';
 /** The only place that uses the global `process`; other code gets what it needs as arguments. */
 async function runProcess(): Promise<void> {
   obeyStopSignals();
-  // A director calls it later, after its first reconcile.
+  // A director sizes its heap later, after its first reconcile.
   if (process.argv[2] !== 'director') sizeHeapFor(process.argv[2] ?? '');
   // A closed pipe ("| head", or a log collector that exited) must not terminate the process.
   for (const stream of [process.stdout, process.stderr]) {

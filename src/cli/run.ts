@@ -8,18 +8,18 @@ import {
   type CommandIo,
 } from './command.ts';
 import { commandGroups, commands, findCommand, loadCommands } from './commands.ts';
-import { nameProgram } from './program-name.ts';
+import { adaptProgramName } from './program-name.ts';
 import { version } from './version.ts';
 
 /** @returns the exit status. Only bugs throw, and print a stack trace. */
 export async function runCommandLine(argv: readonly string[], terminal: CommandIo): Promise<number> {
-  const io = { ...terminal, err: (text: string) => terminal.err(nameProgram(text, terminal)) };
+  const io = { ...terminal, err: (text: string) => terminal.err(adaptProgramName(text, terminal)) };
   const [name, ...rest] = commandFirst(argv);
   if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
     const topic = name === 'help' ? rest[0] : undefined;
     const command = topic === undefined ? undefined : await findCommand(topic);
     if (topic !== undefined && command === undefined) return rejectCommand(topic, io);
-    io.out(nameProgram(command === undefined ? formatOverview(io) : formatCommandHelp(command), io));
+    io.out(adaptProgramName(command === undefined ? formatOverview(io) : formatCommandHelp(command), io));
     return name === undefined ? 2 : 0;
   }
   if (name === '--version' || name === 'version') {
@@ -31,25 +31,25 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
   try {
     const input = parseCommandLine(command, rest);
     if (input.help) {
-      io.out(nameProgram(formatCommandHelp(command), io));
+      io.out(adaptProgramName(formatCommandHelp(command), io));
       return 0;
     }
     return await command.run(
       input,
-      command.prints === 'log' ? io : await forPeople(io, printsData(command, input)),
+      command.prints === 'log' ? io : await loadUserIo(io, printsData(command, input)),
     );
   } catch (error) {
     if (error instanceof UsageError) {
       const unknown = /^Unknown option '(--.+)'$/.exec(error.message)?.[1];
       const flags = [...command.flags.map((flag) => `--${flag.name}`), '--help'];
       const end = unknown === undefined ? '.' : await suggest(unknown, flags);
-      (await forPeople(io)).err(
+      (await loadUserIo(io)).err(
         `lvs-operator ${command.name}: ${error.message}${end} See: lvs-operator ${command.name} --help\n`,
       );
       return 2;
     }
     if (isLvsError(error)) {
-      (await forPeople(io)).err(
+      (await loadUserIo(io)).err(
         `lvs-operator ${command.name}: ${formatErrorForUser(error)} [${error.code}]\n`,
       );
       return 1;
@@ -98,8 +98,9 @@ async function suggest(word: string, known: readonly string[]): Promise<string> 
   return nearest === undefined ? '.' : `; did you mean "${nearest}"?`;
 }
 
-async function forPeople(io: CommandIo, isData = false): Promise<CommandIo> {
-  return (await import('./format/terminal.ts')).forPeople(io, { printsData: isData });
+/** Wraps the output so that it is safe to print on a user's terminal. That code is loaded only when it is needed. */
+async function loadUserIo(io: CommandIo, isData = false): Promise<CommandIo> {
+  return (await import('./format/terminal.ts')).adaptToTerminal(io, { printsData: isData });
 }
 
 function printsData({ prints }: Command, { strings, booleans }: CommandInput): boolean {

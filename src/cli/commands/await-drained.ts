@@ -4,7 +4,7 @@ import { directorType, parserOf, type ClusterConnection } from '#cluster';
 import { isKubeError, systemTimers, type KubeObject } from '#kube';
 import type { CommandIo } from '../command.ts';
 import type { DrainProgress } from '#cluster-overview';
-import { nameProgram } from '../program-name.ts';
+import { adaptProgramName } from '../program-name.ts';
 
 interface DirectorDrain {
   readonly connection: Pick<ClusterConnection, 'client'>;
@@ -34,15 +34,15 @@ export async function awaitDrained(
     readonly signal: AbortSignal;
   },
 ): Promise<number> {
-  let printed = '';
+  let lastMessage = '';
   while (!signal.aborted) {
     const state = await read();
     if (state.kind === 'failed') {
       io.err(`${state.message}\n`);
       return 1;
     }
-    if (state.message !== printed) io.out(`${nameProgram(state.message, io)}\n`);
-    printed = state.message;
+    if (state.message !== lastMessage) io.out(`${adaptProgramName(state.message, io)}\n`);
+    lastMessage = state.message;
     if (state.kind === 'drained') return 0;
     await pause(systemTimers, intervalMs, signal);
   }

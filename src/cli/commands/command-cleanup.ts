@@ -1,7 +1,7 @@
 import { cleanUp } from '#director';
 import { requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { findPackaged, packaged } from '../flags/packaged-paths.ts';
+import { findPackaged, packagedPaths } from '../flags/packaged-paths.ts';
 import { createLogger } from '../process/logger.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
@@ -25,7 +25,7 @@ the iptables rules and take no new connections, and sourceRanges no longer apply
     stateDirFlag,
     {
       ...configFlag,
-      description: `${configFlag.description} Default: ${packaged.config}, if it exists and the state directory is the default.`,
+      description: `${configFlag.description} Default: ${packagedPaths.config}, if it exists and the state directory is the default.`,
     },
     { name: 'dry-run', type: 'boolean', description: 'Print what would be removed, without removing it.' },
     { name: 'keep-serving', type: 'boolean', description: 'Leave the services and VIPs to another program.' },
@@ -59,7 +59,10 @@ the iptables rules and take no new connections, and sourceRanges no longer apply
   },
 };
 
-/** The configuration of the package says nothing about a director with another state directory. */
+/**
+ * Returns the packaged configuration file only for the default state directory, because it does not belong to a
+ * director with another one.
+ */
 function findConfigurationOf(stateDirectory: string): string | undefined {
   return stateDirectory === stateDirFlag.default ? findPackaged('config') : undefined;
 }

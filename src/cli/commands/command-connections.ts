@@ -126,16 +126,16 @@ function formatConnections({ connections, gaps }: ConnectionList, isCluster: boo
     'EXPIRES',
     ...(isCluster ? ['POD', 'DIRECTOR'] : []),
   ];
-  const rowOf = (one: Connection): readonly string[] =>
+  const rowOf = (connection: Connection): readonly string[] =>
     [
-      one.client,
-      one.destination,
-      one.virtualService,
-      one.server,
-      one.state,
-      formatDuration(1000 * one.expiresSeconds),
-      one.podName,
-      one.director,
+      connection.client,
+      connection.destination,
+      connection.virtualService,
+      connection.server,
+      connection.state,
+      formatDuration(1000 * connection.expiresSeconds),
+      connection.podName,
+      connection.director,
     ]
       .slice(0, head.length)
       .map((cell) => printable(cell ?? '-'));

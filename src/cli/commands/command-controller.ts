@@ -17,7 +17,7 @@ import { systemTimers } from '#kube';
 import { Metrics } from '#metrics';
 import {
   UsageError,
-  oneOf,
+  requireOneOf,
   requireString,
   type Command,
   type CommandInput,
@@ -33,7 +33,7 @@ import { waitForStop } from '../process/stop-signal.ts';
 import { prometheusFlags, readPrometheus } from '../flags/prometheus-flags.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
-import { answerWeightsQuestion } from './weights-question.ts';
+import { handleControllerWeightsQuery } from './weights-query.ts';
 
 export const controllerCommand: Command = {
   name: 'controller',
@@ -185,11 +185,11 @@ SIGTERM and SIGINT stop the process and release the Lease.`,
 };
 
 async function runControllerCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const stopped = waitForStop();
+  const stopSignal = waitForStop();
   const lease = readLease(input);
   const prometheus = readPrometheus(input);
   const directorNodes = readDirectorNodes(input);
-  const defaultScheduler = oneOf(input, 'default-scheduler', schedulerNames);
+  const defaultScheduler = requireOneOf(input, 'default-scheduler', schedulerNames);
   const namespace = requireString(input, 'namespace');
   const log = openLog(input, io);
   const { logger } = log;
@@ -214,7 +214,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
     controlDirectory === undefined
       ? undefined
       : await openLogLevelSwitch(controlDirectory, log, systemTimers, (line) =>
-          answerWeightsQuestion(line, controller),
+          handleControllerWeightsQuery(line, controller),
         );
   const endpoint =
     listen === undefined
@@ -258,7 +258,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
         audience: directorAudience,
       },
     );
-  logger.info('stopping', { signal: await stopped });
+  logger.info('stopping', { signal: await stopSignal });
   await controller.stop();
   await endpoint?.close();
   await connection.close();

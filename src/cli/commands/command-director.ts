@@ -1,5 +1,5 @@
 import { keepCompiledCode, restoreTable } from '#restart';
-import { oneOf, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
+import { requireOneOf, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { describeOrigin } from '../flags/director-origin.ts';
@@ -61,12 +61,14 @@ environment variable NETLINK_DEBUG=1 to print netlink messages to stderr.`,
 
 /** Restores the last IPVS table before most of the code is loaded, because clients are waiting after a reboot. */
 async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  oneOf(input, 'on-stop', ['keep', 'withdraw']);
+  requireOneOf(input, 'on-stop', ['keep', 'withdraw']);
   const objectSource = readObjectSource(input, io);
-  // This comes first, so that a signal during startup stops the director after its first reconcile.
+  // The signal handlers are set first, so that a signal during startup stops the director after its first reconcile.
   const stopped = waitForStop();
   // Without a listener, SIGHUP would terminate the process. A starting director reads the manifests anyway.
   process.on('SIGHUP', () => {});
+  // This variable marks the helper process that a stopping director starts to run its Stop hooks
+  // (`stop-hook-process.ts`).
   if (io.env['LVS_AWAITS_RESTART'] !== undefined)
     return (await import('../process/stop-hook-process.ts')).takeStopHooks(input, io, stopped);
   const origin = describeOrigin(input);

@@ -1,8 +1,8 @@
 import { formatCount } from '#base';
 import { examineHost, type CheckResult } from '#doctor';
-import { oneOf, requireString, type Command } from '../command.ts';
+import { requireOneOf, requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { findPackaged, packaged } from '../flags/packaged-paths.ts';
+import { findPackaged, packagedPaths } from '../flags/packaged-paths.ts';
 import { foldText } from '../fold-text.ts';
 
 export const doctorCommand: Command = {
@@ -21,9 +21,12 @@ Exit status: 0 without errors, 1 with errors. Warnings do not count.`,
       name: 'manifests',
       type: 'string',
       placeholder: 'DIR',
-      description: `Directory of manifests. Default: ${packaged.manifests}, if it exists.`,
+      description: `Directory of manifests. Default: ${packagedPaths.manifests}, if it exists.`,
     },
-    { ...configFlag, description: `${configFlag.description} Default: ${packaged.config}, if it exists.` },
+    {
+      ...configFlag,
+      description: `${configFlag.description} Default: ${packagedPaths.config}, if it exists.`,
+    },
     stateDirFlag,
     {
       name: 'output',
@@ -36,8 +39,8 @@ Exit status: 0 without errors, 1 with errors. Warnings do not count.`,
   ],
   takesArguments: false,
   run: (input, io) => {
-    const output = oneOf(input, 'output', ['text', 'json']);
-    const pathOf = (flag: keyof typeof packaged): string | undefined =>
+    const output = requireOneOf(input, 'output', ['text', 'json']);
+    const pathOf = (flag: keyof typeof packagedPaths): string | undefined =>
       input.strings[flag] ?? findPackaged(flag);
     const findings = examineHost({
       configurationFile: pathOf('config'),
@@ -45,7 +48,7 @@ Exit status: 0 without errors, 1 with errors. Warnings do not count.`,
       stateDirectory: requireString(input, 'state-dir'),
     });
     const count = (status: CheckResult['status']): number =>
-      findings.filter((one) => one.status === status).length;
+      findings.filter((finding) => finding.status === status).length;
     const [errors, warnings, skipped] = [count('error'), count('warning'), count('skipped')];
     if (output === 'json')
       io.out(`${JSON.stringify({ errors, warnings, skipped, findings }, undefined, 2)}\n`);

@@ -7,7 +7,7 @@ import { drainServerOnHost, parseServerAddress } from './drain-server.ts';
 import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { clusterFlags, isClusterNamed } from '../flags/cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { parseSubject, type Subject } from '../flags/subject.ts';
+import { parseSubject, type CommandSubject } from '../flags/subject.ts';
 import { chooseCluster, findHost, hasCluster, readNamespace } from '../flags/view-flags.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 
@@ -54,7 +54,7 @@ timeout for a pod behind the L7 switch, and if you may not list Directors.`,
     },
   ],
   takesArguments: true,
-  run: (input, io) => perform(input, io, true),
+  run: (input, io) => runDrainCommand(input, io, true),
 };
 
 export const undrainCommand: Command = {
@@ -66,7 +66,7 @@ Reverts "lvs-operator drain", so that the real servers get new connections again
 interrupted.`,
   flags: drainFlags().filter(({ name }) => name !== 'reason'),
   takesArguments: true,
-  run: (input, io) => perform(input, io, false),
+  run: (input, io) => runDrainCommand(input, io, false),
 };
 
 function drainFlags(): Command['flags'] {
@@ -88,7 +88,7 @@ function drainFlags(): Command['flags'] {
   ];
 }
 
-async function perform(input: CommandInput, io: CommandIo, isDrain: boolean): Promise<number> {
+async function runDrainCommand(input: CommandInput, io: CommandIo, isDrain: boolean): Promise<number> {
   const subject = parseSubject(input.positionals, kinds);
   checkFlags(subject, input);
   const { kind, name = '' } = subject;
@@ -116,14 +116,14 @@ async function perform(input: CommandInput, io: CommandIo, isDrain: boolean): Pr
 }
 
 /** @throws UsageError */
-function checkFlags({ kind, namespace }: Subject, input: CommandInput): void {
+function checkFlags({ kind, namespace }: CommandSubject, input: CommandInput): void {
   if (input.strings['reason'] && (kind === 'Server' || kind === 'RealServer'))
     throw new UsageError('--reason works only with a pod, a node or a director');
   if (input.booleans['wait'] === true && kind === 'Node')
     throw new UsageError('--wait does not work with a node');
-  const named = readNamespace(input) ?? namespace;
-  if ((namespace ?? named) !== named)
-    throw new UsageError(`the name has the namespace ${namespace}, and -n has ${named}`);
+  const flagNamespace = readNamespace(input) ?? namespace;
+  if ((namespace ?? flagNamespace) !== flagNamespace)
+    throw new UsageError(`the name has the namespace ${namespace}, and -n has ${flagNamespace}`);
 }
 
 function stopSignal(): AbortSignal {
@@ -133,7 +133,7 @@ function stopSignal(): AbortSignal {
 }
 
 /** Whether the command means the director on this host, and not an object in a cluster. @throws UsageError */
-function isLocalDirector({ kind, name }: Subject, input: CommandInput, io: CommandIo): boolean {
+function isLocalDirector({ kind, name }: CommandSubject, input: CommandInput, io: CommandIo): boolean {
   if (kind !== 'Director') return false;
   const isHostNamed = input.strings['state-dir'] !== undefined && io.isPlugin !== true;
   if (!isHostNamed && isClusterNamed(input, io)) {
@@ -144,7 +144,7 @@ function isLocalDirector({ kind, name }: Subject, input: CommandInput, io: Comma
 }
 
 /** Explains how to drain without a cluster, where manifests have the same fields. */
-function adviceWithoutCluster({ kind, name }: Subject, isDrain: boolean): string {
+function adviceWithoutCluster({ kind, name }: CommandSubject, isDrain: boolean): string {
   const [state, command] = isDrain ? ['Drained', 'lvs-operator drain'] : ['Enabled', 'lvs-operator undrain'];
   if (kind === 'Server') return 'On a host, name the --state-dir of its director';
   if (kind === 'Director') return `Without a cluster, run "${command} director" on that host, without a name`;

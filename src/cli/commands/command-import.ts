@@ -17,7 +17,7 @@ import { nameOfInput, readInput, readTextFile } from '#manifests';
 import { ensureDirectory, writeFileAtomically } from '#runtime';
 import {
   UsageError,
-  oneOf,
+  requireOneOf,
   requireString,
   type Command,
   type CommandInput,
@@ -82,7 +82,7 @@ Exit status: 0 with manifests, 1 without.`,
       return await runImport(input, io);
     } catch (error) {
       if (!isLvsError(error, 'LVS_IMPORT_INVALID')) throw error;
-      // Editors and terminals look for the place at the start of the line.
+      // Editors and terminals look for "FILE:LINE" at the start of the line, so the usual prefix is left out.
       io.err(`${error.message}\n`);
       return 1;
     }
@@ -126,15 +126,16 @@ async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
     files,
     savePacketRules,
   });
-  const obstacles = settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];
-  const result = { ...converted, notes: [...converted.notes, ...obstacles] };
+  const startBlockers =
+    settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];
+  const result = { ...converted, notes: [...converted.notes, ...startBlockers] };
   const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];
-  const losses = formatNotes(notes.filter(changesBehaviour)).length;
-  const differences = losses === 0 ? 'no differences' : formatCount(losses, 'difference');
+  const differenceCount = formatNotes(notes.filter(changesBehaviour)).length;
+  const differences = differenceCount === 0 ? 'no differences' : formatCount(differenceCount, 'difference');
   for (const line of formatNotes(notes)) io.err(`${line}\n`);
   if (result.objects.length === 0)
     throw new LvsError('LVS_IMPORT_INVALID', `${name}:1: there is nothing to import`);
-  if (losses > 0 && input.booleans['strict'] === true) {
+  if (differenceCount > 0 && input.booleans['strict'] === true) {
     io.err(`Nothing imported: --strict found ${differences}.\n`);
     return 1;
   }
@@ -148,18 +149,19 @@ function readSettings(
   input: CommandInput,
   importer: Importer,
 ): Pick<ImportInput, 'target' | 'namespace' | 'flags'> {
-  const target = oneOf(input, 'to', ['files', 'cluster']) === 'cluster' ? 'cluster' : 'files';
+  const target = requireOneOf(input, 'to', ['files', 'cluster']) === 'cluster' ? 'cluster' : 'files';
   if (target === 'cluster' && input.strings['output'] !== undefined)
     throw new UsageError('--output is for a director without a cluster; redirect the output instead');
   const namespace = requireString(input, 'namespace');
   if (!/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/.test(namespace))
     throw new UsageError('--namespace must be at most 63 lower-case letters, digits and "-"');
-  const given = Object.entries(input.strings).filter(([name]) =>
+  const givenFlags = Object.entries(input.strings).filter(([name]) =>
     sourceFlags.some((flag) => flag.name === name),
   );
-  const foreign = given.find(([name]) => !importer.flags.some((flag) => flag.name === name));
-  if (foreign !== undefined) throw new UsageError(`--${foreign[0]} does not apply to ${importer.name}`);
-  return { target, namespace, flags: Object.fromEntries(given) };
+  const inapplicable = givenFlags.find(([name]) => !importer.flags.some((flag) => flag.name === name));
+  if (inapplicable !== undefined)
+    throw new UsageError(`--${inapplicable[0]} does not apply to ${importer.name}`);
+  return { target, namespace, flags: Object.fromEntries(givenFlags) };
 }
 
 /** Writes the layout of /etc/lvs-operator. */
@@ -169,7 +171,7 @@ function writeFolder(folder: string, { objects, notes }: ImportResult, overwrite
     { path: join(folder, 'director.yaml'), objects: settings, notes: [] },
     {
       path: join(folder, 'manifests', 'imported.yaml'),
-      objects: objects.filter((one) => !settings.includes(one)),
+      objects: objects.filter((object) => !settings.includes(object)),
       notes,
     },
   ].filter((part) => part.objects.length + part.notes.length > 0);

@@ -74,28 +74,31 @@ interface ThisHost {
 
 export async function runInit(input: CommandInput, io: CommandIo, host: ThisHost): Promise<number> {
   const folder = resolve(requireString(input, 'output'));
-  // A running director has put these on the host.
+  // The VIPs of existing manifests do not count as the host's own addresses, because a running director has put them
+  // there.
   const vips = listVips(folder);
-  const own = host.addresses.filter(({ ip }) => !vips.includes(ip));
-  const service = readFirstService(input, own);
+  const ownAddresses = host.addresses.filter(({ ip }) => !vips.includes(ip));
+  const service = readFirstService(input, ownAddresses);
   const manifests = {
     path: join(folder, 'manifests', `${service.name}.yaml`),
     text: formatManifests(service),
     isNew: true,
   };
   if (existsSync(manifests.path))
-    throw notWritten(`${manifests.path} exists.`, 'Edit it, or choose another --name.');
+    throw nothingWrittenError(`${manifests.path} exists.`, 'Edit it, or choose another --name.');
   const settings = planSettings(join(folder, 'director.yaml'), service);
   const errors = findNewErrors(folder, manifests, settings);
-  if (errors.length > 0) throw notWritten(errors.join(' '));
+  if (errors.length > 0) throw nothingWrittenError(errors.join(' '));
   const additions = settings === undefined ? [manifests] : [manifests, settings];
   for (const addition of additions) write(addition);
   const paragraphs = [
     additions.map(({ path, isNew }) => `${isNew ? 'Wrote' : 'Added failover to'} ${path}.`).join(' '),
-    ...describeNeeds(service, own),
+    ...describeNeeds(service, ownAddresses),
     ...describeStart(service, folder),
   ];
-  io.out(`${paragraphs.map((one) => (one.startsWith(' ') ? one : foldText(one, '', 80))).join('\n\n')}\n`);
+  io.out(
+    `${paragraphs.map((paragraph) => (paragraph.startsWith(' ') ? paragraph : foldText(paragraph, '', 80))).join('\n\n')}\n`,
+  );
   const configuration = readConfiguration(join(folder, 'director.yaml'));
   const isVipKnown = vips.includes(service.vip.ip);
   for (const warning of await host.tryService({ service, file: manifests.path, configuration, isVipKnown }))
@@ -116,7 +119,7 @@ function listVips(folder: string): readonly string[] {
     .flatMap(({ ip }) => ip ?? []);
 }
 
-function notWritten(cause: string, hint = 'Nothing was written.'): LvsError {
+function nothingWrittenError(cause: string, hint = 'Nothing was written.'): LvsError {
   return new LvsError('LVS_CONFIG_INVALID', cause, { hint });
 }
 
@@ -124,11 +127,14 @@ function notWritten(cause: string, hint = 'Nothing was written.'): LvsError {
 function planSettings(path: string, service: FirstService): Addition | undefined {
   const failover = service.directors.length === 0 ? '' : `\n${formatFailover(service)}`;
   if (!existsSync(path)) return { path, text: emptyConfiguration + failover, isNew: true };
-  const listed = readConfiguration(path).failover;
-  if (failover === '' || isEqualJson(listed?.directors?.toSorted(), service.directors.toSorted()))
+  const existingFailover = readConfiguration(path).failover;
+  if (failover === '' || isEqualJson(existingFailover?.directors?.toSorted(), service.directors.toSorted()))
     return undefined;
-  if (listed === undefined) return { path, text: failover, isNew: false };
-  throw notWritten(`${path} has other failover settings.`, 'Edit failover.directors there, and omit --peer.');
+  if (existingFailover === undefined) return { path, text: failover, isNew: false };
+  throw nothingWrittenError(
+    `${path} has other failover settings.`,
+    'Edit failover.directors there, and omit --peer.',
+  );
 }
 
 /** Validates the result before anything is written, because a running director would read the files at once. */
@@ -137,24 +143,27 @@ function findNewErrors(
   manifests: Addition,
   settings: Addition | undefined,
 ): readonly string[] {
-  const trial = mkdtempSync(join(tmpdir(), 'lvs-init-'));
+  const trialFolder = mkdtempSync(join(tmpdir(), 'lvs-init-'));
   try {
-    const [before, config, added] = [
+    const [existingConfig, config, added] = [
       join(folder, 'director.yaml'),
-      join(trial, 'director.yaml'),
-      join(trial, 'added.yaml'),
+      join(trialFolder, 'director.yaml'),
+      join(trialFolder, 'added.yaml'),
     ];
-    writeFileSync(config, (existsSync(before) ? readFileSync(before, 'utf8') : '') + (settings?.text ?? ''));
+    writeFileSync(
+      config,
+      (existsSync(existingConfig) ? readFileSync(existingConfig, 'utf8') : '') + (settings?.text ?? ''),
+    );
     writeFileSync(added, manifests.text);
     const errorsOf = (paths: readonly string[]): readonly string[] =>
       validateManifests(paths, readConfiguration(config))
         .problems.filter(({ severity }) => severity === 'error')
         .map(({ message }) => message.replaceAll(added, manifests.path));
     const existing = listManifestPaths(folder);
-    const known = existing.length > 0 ? errorsOf(existing) : [];
-    return errorsOf([...existing, added]).filter((message) => !known.includes(message));
+    const existingErrors = existing.length > 0 ? errorsOf(existing) : [];
+    return errorsOf([...existing, added]).filter((message) => !existingErrors.includes(message));
   } finally {
-    rmSync(trial, { recursive: true });
+    rmSync(trialFolder, { recursive: true });
   }
 }
 

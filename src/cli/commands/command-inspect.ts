@@ -18,12 +18,12 @@ import {
 } from '../format/format-inspect.ts';
 import { wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
-import { whileRead } from '../process/reader-gone.ts';
-import { nameProgram } from '../program-name.ts';
+import { untilOutputCloses } from '../process/reader-gone.ts';
+import { adaptProgramName } from '../program-name.ts';
 import { adviseOnService } from './inspect-advice.ts';
-import { describeMissing, findSubject, isRoute, type Found } from './inspect-subject.ts';
-import { kindWords, parseSubject, type Subject } from '../flags/subject.ts';
-import { anyService, locate } from './locate-subject.ts';
+import { describeMissing, findSubject, isRoute, type FoundSubject } from './inspect-subject.ts';
+import { kindWords, parseSubject, type CommandSubject } from '../flags/subject.ts';
+import { anyService, locateSubject } from './locate-subject.ts';
 
 /** The kernel updates its counters this often. */
 const watchMs = 2000;
@@ -62,13 +62,13 @@ Exit status: 0 if the object serves clients, even if it is degraded. Otherwise 1
 };
 
 async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const named = parseSubject(input.positionals, kinds, anyService);
+  const namedSubject = parseSubject(input.positionals, kinds, anyService);
   const asJson = isJson(input);
   const schemaVersion = readSchemaVersion(input, asJson);
   const opened = await openOverviewSource(input, io);
   const { source, namespace } = opened;
   try {
-    const subject = await locate(named, opened, io);
+    const subject = await locateSubject(namedSubject, opened, io);
     const { kind, name = '' } = subject;
     const query: OverviewQuery =
       subject.namespace === undefined
@@ -82,20 +82,21 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
     const overview = await source.read(query);
     const found = findSubject(overview, subject);
     if (found === undefined) {
-      // The status file of a host has only the first services, and the name may be in another namespace.
-      const all =
+      // Reads more widely, to explain why the object is missing: the status file of a host lists only its first
+      // services, and in a cluster the name may be in another namespace.
+      const widerOverview =
         overview.source.kind === 'Host'
           ? await source.read({ detail: isRoute(subject) ? 'RealServers' : 'Services' })
           : await withOtherNamespaces(overview, source);
-      io.err(`lvs-operator inspect: ${formatMissing(all, subject)}`);
+      io.err(`lvs-operator inspect: ${formatMissing(widerOverview, subject)}`);
       return 1;
     }
     const advice = 'service' in found ? await adviseOnService(found.service, overview, source) : [];
-    const advised = { ...found.overview, problems: [...found.overview.problems, ...advice] };
+    const withAdvice = { ...found.overview, problems: [...found.overview.problems, ...advice] };
     io.out(
       asJson
-        ? `${formatPrintableJson({ ...advised, schemaVersion }, 2)}\n`
-        : formatFound({ ...found, overview: advised }, input, io),
+        ? `${formatPrintableJson({ ...withAdvice, schemaVersion }, 2)}\n`
+        : formatFound({ ...found, overview: withAdvice }, input, io),
     );
     const { state } = stateOf(found);
     return state === 'Ready' || state === 'Degraded' ? 0 : 1;
@@ -104,7 +105,7 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
   }
 }
 
-function stateOf(found: Found): ExplainedState {
+function stateOf(found: FoundSubject): ExplainedState {
   if ('pool' in found) return found.pool;
   if ('listenerSet' in found) return found.listenerSet;
   return 'route' in found ? found.route : 'service' in found ? found.service : found.director;
@@ -112,18 +113,20 @@ function stateOf(found: Found): ExplainedState {
 
 /** Adds the services of other namespaces, if the user may read them. */
 async function withOtherNamespaces(overview: Overview, source: OverviewSource): Promise<Overview> {
-  const all = await source.read({ detail: 'Statuses' }).catch(() => overview);
-  return all.source.namespace === undefined ? { ...overview, services: all.services } : overview;
+  const clusterWide = await source.read({ detail: 'Statuses' }).catch(() => overview);
+  return clusterWide.source.namespace === undefined
+    ? { ...overview, services: clusterWide.services }
+    : overview;
 }
 
 /** An object that does not exist may still appear, so the watch goes on. */
 function watch(
   source: OverviewSource,
   query: OverviewQuery,
-  subject: Subject,
+  subject: CommandSubject,
   { input, io }: { readonly input: CommandInput; readonly io: CommandIo },
 ): Promise<number> {
-  return whileRead(async (signal) => {
+  return untilOutputCloses(async (signal) => {
     for await (const overview of source.follow(query, { intervalMs: watchMs, signal })) {
       const found = findSubject(overview, subject);
       if (isJson(input)) {
@@ -141,19 +144,22 @@ function watch(
   });
 }
 
-function formatFound(found: Found, { booleans }: CommandInput, io: CommandIo): string {
+function formatFound(found: FoundSubject, { booleans }: CommandInput, io: CommandIo): string {
   const view = { overview: found.overview, isFull: booleans['full'] === true };
-  if ('listenerSet' in found) return nameProgram(formatListenerSet(found.listenerSet, view), io);
-  if ('pool' in found) return nameProgram(formatPool(found.pool, view), io);
-  if ('route' in found) return nameProgram(formatRoute(found.route, view), io);
-  return nameProgram(
+  if ('listenerSet' in found) return adaptProgramName(formatListenerSet(found.listenerSet, view), io);
+  if ('pool' in found) return adaptProgramName(formatPool(found.pool, view), io);
+  if ('route' in found) return adaptProgramName(formatRoute(found.route, view), io);
+  return adaptProgramName(
     'service' in found ? formatService(found.service, view) : formatDirector(found.director, view),
     io,
   );
 }
 
-/** The object may be in what could not be read, or in a file that cannot be parsed. */
-function formatMissing(overview: Overview, subject: Subject): string {
+/**
+ * Says that the object was not found, with possible causes: it may be among what could not be read, or in a file that
+ * cannot be parsed.
+ */
+function formatMissing(overview: Overview, subject: CommandSubject): string {
   const unreadable = overview.problems.filter(({ severity, location, object }) =>
     object === undefined
       ? severity === 'error' && location !== undefined

@@ -2,14 +2,14 @@ import { existsSync } from 'node:fs';
 import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
 import {
-  longestSwitchSeconds,
+  maxLogLevelSeconds,
   type LogLevelResponse,
-  type LogLevelQuestion,
+  type LogLevelRequest,
 } from '../process/log-level-switch.ts';
 import { logLevels } from '../flags/log-flags.ts';
 
 /** The default control socket directories of the chart's controller and of a director. */
-const usualFolders = ['/run/lvs-operator', '/var/lib/lvs-operator'];
+const defaultFolders = ['/run/lvs-operator', '/var/lib/lvs-operator'];
 
 export const logLevelCommand: Command = {
   name: 'log-level',
@@ -34,7 +34,7 @@ root and the user of that process can access it.`,
       name: 'control-dir',
       type: 'string',
       placeholder: 'DIR',
-      description: `Directory of the control socket. Default: ${usualFolders.join(' or ')}.`,
+      description: `Directory of the control socket. Default: ${defaultFolders.join(' or ')}.`,
     },
     {
       name: 'state-dir',
@@ -48,34 +48,34 @@ root and the user of that process can access it.`,
 };
 
 async function runLogLevelCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const question = readQuestion(input);
-  const asked = input.strings['control-dir'] ?? input.strings['state-dir'];
-  const files = (asked === undefined ? usualFolders : [asked]).map(controlSocketFile);
-  const file = files.find((each) => existsSync(each));
+  const request = readRequest(input);
+  const namedFolder = input.strings['control-dir'] ?? input.strings['state-dir'];
+  const files = (namedFolder === undefined ? defaultFolders : [namedFolder]).map(controlSocketFile);
+  const file = files.find((path) => existsSync(path));
   if (file === undefined) {
     io.err(`lvs-operator log-level: no running process found: there is no ${files.join(' and no ')}.\n`);
     return 1;
   }
-  let answer: LogLevelResponse;
+  let response: LogLevelResponse;
   try {
-    answer = JSON.parse(await askControlSocket(file, JSON.stringify(question))) as LogLevelResponse;
+    response = JSON.parse(await askControlSocket(file, JSON.stringify(request))) as LogLevelResponse;
   } catch (error) {
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     io.err(`lvs-operator log-level: no response at ${file} (${reason}). Does the process still run?\n`);
     return 1;
   }
-  if ('problem' in answer) {
-    io.err(`lvs-operator log-level: ${file}: ${answer.problem}.\n`);
+  if ('problem' in response) {
+    io.err(`lvs-operator log-level: ${file}: ${response.problem}.\n`);
     return 1;
   }
-  const { level, started } = answer;
-  const until = question.seconds === undefined ? '' : ` for ${question.seconds} s, then ${started}`;
+  const { level, started } = response;
+  const until = request.seconds === undefined ? '' : ` for ${request.seconds} s, then ${started}`;
   io.out(`${level}${until}\n`);
   return 0;
 }
 
 /** @throws UsageError */
-function readQuestion({ positionals, strings }: CommandInput): LogLevelQuestion {
+function readRequest({ positionals, strings }: CommandInput): LogLevelRequest {
   const [name, ...others] = positionals;
   if (others.length > 0) throw new UsageError('name one level');
   const level = logLevels.find((known) => known === name);
@@ -88,9 +88,7 @@ function readQuestion({ positionals, strings }: CommandInput): LogLevelQuestion 
   }
   if (time === undefined) return { level };
   const seconds = Number(time);
-  if (!/^\d+$/.test(time) || seconds < 1 || seconds > longestSwitchSeconds)
-    throw new UsageError(
-      `--for must be a number of seconds from 1 to ${longestSwitchSeconds}, not "${time}"`,
-    );
+  if (!/^\d+$/.test(time) || seconds < 1 || seconds > maxLogLevelSeconds)
+    throw new UsageError(`--for must be a number of seconds from 1 to ${maxLogLevelSeconds}, not "${time}"`);
   return { level, seconds };
 }

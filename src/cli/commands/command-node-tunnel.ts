@@ -10,8 +10,8 @@ import { waitForStop } from '../process/stop-signal.ts';
 /** The interval between drift checks. Tunnelled packets are lost until a broken setup is repaired. */
 const pollMs = 250;
 /** The minimum MTU of IPv6. */
-const smallestMtu = 1280;
-const largestMtu = 65_535;
+const minMtu = 1280;
+const maxMtu = 65_535;
 
 export const nodeTunnelCommand: Command = {
   name: 'node-tunnel',
@@ -74,8 +74,8 @@ async function runNodeTunnel(input: CommandInput, io: CommandIo): Promise<number
 function readMtu({ strings: { mtu } }: CommandInput): number | undefined {
   if (mtu === undefined) return undefined;
   const bytes = Number(mtu);
-  if (/^\d+$/.test(mtu) && bytes >= smallestMtu && bytes <= largestMtu) return bytes;
-  throw new UsageError(`--mtu must be a number from ${smallestMtu} to ${largestMtu}, not "${mtu}"`);
+  if (/^\d+$/.test(mtu) && bytes >= minMtu && bytes <= maxMtu) return bytes;
+  throw new UsageError(`--mtu must be a number from ${minMtu} to ${maxMtu}, not "${mtu}"`);
 }
 
 /** @throws UsageError */

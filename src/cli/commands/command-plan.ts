@@ -33,8 +33,8 @@ Without either flag, it reads /etc/lvs-operator/manifests. For any manifests, --
 Exit status: 0 without changes, 3 with changes, 1 after an error.`,
   flags: [...objectSourceFlags, stateDirFlag, configFlag, ...outputFlags],
   takesArguments: false,
-  run: async (given, io) => {
-    const input = withPackagedPaths(given);
+  run: async (rawInput, io) => {
+    const input = withPackagedPaths(rawInput);
     const asJson = isJson(input);
     const objectSource = readObjectSource(input, io);
     const options: PreviewOptions = {
@@ -45,7 +45,8 @@ Exit status: 0 without changes, 3 with changes, 1 after an error.`,
       ),
       clock: systemClock,
       timers: systemTimers,
-      // The preview returns all other problems itself.
+      // Only the warning about unusable stored data is printed from the log, because the preview returns all other
+      // problems itself.
       logger: createLogger({ level: 'warn' }, 'text', (line) => {
         if (line.includes(unusableWarning)) io.err(line);
       }),

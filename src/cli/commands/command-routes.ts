@@ -3,7 +3,7 @@ import { UsageError, requireString, type Command, type CommandInput, type Comman
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { stateDirFlag } from '../flags/common-flags.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
-import type { RoutesResponse } from './routes-question.ts';
+import type { RoutesResponse } from './routes-query.ts';
 
 export const routesCommand: Command = {
   name: 'routes',
@@ -41,25 +41,25 @@ Exit status: 0 if a rule matches, otherwise 1.`,
 };
 
 async function runRoutesCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const question = readQuestion(input);
+  const request = readRequest(input);
   const { manifests } = input.strings;
   const response =
     manifests === undefined
-      ? await ask(requireString(input, 'state-dir'), question)
-      : explainInFolder(manifests, question);
+      ? await askSwitch(requireString(input, 'state-dir'), request)
+      : explainInFolder(manifests, request);
   if ('problem' in response) {
     io.err(`lvs-operator routes: ${response.problem}.\n`);
     return 1;
   }
   if (isJson(input)) io.out(`${JSON.stringify(response, undefined, 2)}\n`);
   else if (response.length > 0) io.out(response.map(formatExplanation).join('\n'));
-  else io.out(`No listener serves ${question.scheme} on port ${question.port}.\n`);
+  else io.out(`No listener serves ${request.scheme} on port ${request.port}.\n`);
   return response.some(({ match }) => match !== undefined) ? 0 : 1;
 }
 
-async function ask(stateDirectory: string, question: RouteQuery): Promise<RoutesResponse> {
+async function askSwitch(stateDirectory: string, request: RouteQuery): Promise<RoutesResponse> {
   const file = controlSocketFile(switchFolderOf(stateDirectory));
-  const line = JSON.stringify(question);
+  const line = JSON.stringify(request);
   try {
     return JSON.parse(await askControlSocket(file, line)) as RoutesResponse;
   } catch (error) {
@@ -69,17 +69,17 @@ async function ask(stateDirectory: string, question: RouteQuery): Promise<Routes
 }
 
 /** The class `URL` is not used, because it would resolve `/a/../b`, which the L7 switch rejects. @throws UsageError */
-function readQuestion(input: CommandInput): RouteQuery {
+function readRequest(input: CommandInput): RouteQuery {
   const [verb, url, ...lines] = input.positionals;
   if (verb !== 'explain' || url === undefined) throw new UsageError('name a URL: routes explain URL');
   const parts =
     /^(https?):\/\/([\w.-]+|\[[\da-f:.]+\])(?::(\d{1,5}))?(\/[^?#\s]*)?(?:\?([^#\s]*))?(?:#.*)?$/i.exec(url);
   if (parts === null) throw new UsageError(`"${url}" is not a URL such as http://shop.example.org/cart`);
-  const [, written = '', name = '', port, path = '/', query = ''] = parts;
-  const scheme = written.toLowerCase() === 'https' ? 'https' : 'http';
-  const given = lines.map(readHeader);
+  const [, writtenScheme = '', name = '', port, path = '/', query = ''] = parts;
+  const scheme = writtenScheme.toLowerCase() === 'https' ? 'https' : 'http';
+  const headers = lines.map(readHeader);
   const host =
-    given.find(([header]) => header === 'host')?.[1] ?? (port === undefined ? name : `${name}:${port}`);
+    headers.find(([header]) => header === 'host')?.[1] ?? (port === undefined ? name : `${name}:${port}`);
   return {
     scheme,
     port: Number(port ?? (scheme === 'https' ? 443 : 80)),
@@ -87,7 +87,7 @@ function readQuestion(input: CommandInput): RouteQuery {
     method: requireString(input, 'method'),
     path: encodeText(path),
     query: encodeText(query),
-    headers: [['host', host], ...given.filter(([header]) => header !== 'host')],
+    headers: [['host', host], ...headers.filter(([header]) => header !== 'host')],
   };
 }
 
@@ -102,7 +102,14 @@ function readHeader(line: string): RouteQuery['headers'][number] {
   return [name.toLowerCase(), Buffer.from(value.trim()).toString('latin1')];
 }
 
-function formatExplanation({ listener, hostname, path, skipped, match, refusal }: RouteExplanation): string {
+function formatExplanation({
+  listener,
+  hostname,
+  path,
+  skipped,
+  match,
+  refusal: rejection,
+}: RouteExplanation): string {
   const rows: readonly (readonly [label: string, text: string | undefined])[] = [
     ['hostname', hostname],
     ['path', path],
@@ -118,7 +125,7 @@ function formatExplanation({ listener, hostname, path, skipped, match, refusal }
     ['canary', match?.canary],
     ['rewrite', match?.rewrite],
     ['redirect', match?.redirect],
-    ['result', match?.backends ?? refusal],
+    ['result', match?.backends ?? rejection],
   ];
   const lines = rows.flatMap(([label, text]) =>
     text === undefined ? [] : [`  ${label.padEnd(8)}  ${text}\n`],

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { StatsQuery } from '#overview';
 import {
-  oneOf,
+  requireOneOf,
   requireString,
   UsageError,
   type Command,
@@ -10,7 +10,7 @@ import {
 } from '../command.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { askConnections, askStats } from '../process/ask-stats.ts';
-import { whileRead } from '../process/reader-gone.ts';
+import { untilOutputCloses } from '../process/reader-gone.ts';
 import { kindOf, splitSubject } from '../flags/subject.ts';
 
 const details: Readonly<Record<string, StatsQuery['detail']>> = {
@@ -19,12 +19,13 @@ const details: Readonly<Record<string, StatsQuery['detail']>> = {
   servers: 'RealServers',
 };
 
-/** It runs within the memory limit of a director's pod, so this file imports little. */
+/** This command runs inside a director's pod and counts against its memory limit, so this file imports little. */
 export const statsCommand: Command = {
   name: 'stats',
   usage: 'stats [FLAGS] [NAMESPACE/NAME…]',
   examples: ['stats default/web'],
-  // It escapes its JSON itself, and must load little.
+  // 'log' skips the wrapper that escapes output for terminals. The JSON is already escaped, and the wrapper would load
+  // more code.
   prints: 'log',
   description: `
 Prints one line of JSON: the state of the director, its problems and recent events, and its VirtualServices with
@@ -68,21 +69,21 @@ Exit status: 1 if the director does not respond.`,
 };
 
 function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const detail = details[oneOf(input, 'detail', Object.keys(details))] ?? 'Services';
+  const detail = details[requireOneOf(input, 'detail', Object.keys(details))] ?? 'Services';
   const focus = input.positionals.flatMap((word) => keysOf(word, requireString(input, 'namespace')));
   const isStream = input.strings['interval'] !== undefined;
   const intervalMs = isStream ? 1000 * readNumber(input, 'interval', 0.1, 3600) : 0;
   const count = isStream ? readNumber(input, 'count', 1, 1_000_000) : 1;
   const stdin = input.booleans['until-stdin-ends'] === true ? process.stdin : undefined;
   const [folder, search] = [requireString(input, 'state-dir'), input.strings['connections']];
-  const relay = (part: string): void => io.out(part);
-  return whileRead(async (signal) => {
+  const printPart = (part: string): void => io.out(part);
+  return untilOutputCloses(async (signal) => {
     for (let printed = 1; ; printed++) {
-      const answer = await (search === undefined
-        ? askStats(folder, { detail, focus }, relay)
-        : askConnections(folder, search, relay));
-      if (!('line' in answer)) {
-        io.err(`lvs-operator stats: the director gives no figures: ${answer.cause}.\n`);
+      const response = await (search === undefined
+        ? askStats(folder, { detail, focus }, printPart)
+        : askConnections(folder, search, printPart));
+      if (!('line' in response)) {
+        io.err(`lvs-operator stats: the director gives no figures: ${response.cause}.\n`);
         return 1;
       }
       io.out('\n');
@@ -91,7 +92,10 @@ function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
   }, stdin);
 }
 
-/** `service/web` may be a kind or a namespace with a name. Directors ignore the key that does not exist. */
+/**
+ * Returns the keys of the VirtualServices that an argument may mean. In `service/web`, `service` may be a kind or a
+ * namespace, so both keys are returned. Directors ignore the one that does not exist.
+ */
 function keysOf(word: string, namespace: string): readonly string[] {
   const [first = '', ...rest] = splitSubject([word]);
   if (rest.length === 0) return [`${namespace}/${word}`];
@@ -99,9 +103,9 @@ function keysOf(word: string, namespace: string): readonly string[] {
   return isKind ? [word, [namespace, ...rest].slice(-2).join('/')] : [word];
 }
 
-function readNumber(input: CommandInput, name: string, least: number, most: number): number {
+function readNumber(input: CommandInput, name: string, min: number, max: number): number {
   const text = requireString(input, name);
   const value = Number(text);
-  if (value >= least && value <= most) return value;
-  throw new UsageError(`--${name} must be a number from ${least} to ${most}, not "${text}"`);
+  if (value >= min && value <= max) return value;
+  throw new UsageError(`--${name} must be a number from ${min} to ${max}, not "${text}"`);
 }

@@ -1,10 +1,10 @@
 import { formatPrintableJson } from '#overview';
-import { oneOf, type Command } from '../command.ts';
+import { requireOneOf, type Command } from '../command.ts';
 import { readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
 import { chooseTarget, viewFlags } from '../flags/view-flags.ts';
-import { formatStatus, isClusterWell } from '../format/format-status.ts';
+import { formatStatus, isClusterHealthy } from '../format/format-status.ts';
 import { openCluster } from '../overview/open-source.ts';
-import { nameProgram } from '../program-name.ts';
+import { adaptProgramName } from '../program-name.ts';
 import { showHost } from './show-host.ts';
 
 export const statusCommand: Command = {
@@ -44,7 +44,7 @@ if the API server or a director does not respond. On a host: 0 if every virtual 
   takesArguments: false,
   run: async (input, io) => {
     const output =
-      input.strings['output'] === undefined ? undefined : oneOf(input, 'output', ['json', 'wide']);
+      input.strings['output'] === undefined ? undefined : requireOneOf(input, 'output', ['json', 'wide']);
     const asJson = output === 'json' || input.booleans['json'] === true;
     const schemaVersion = readSchemaVersion(input, asJson);
     const isWide = output === 'wide';
@@ -57,9 +57,9 @@ if the API server or a director does not respond. On a host: 0 if every virtual 
       io.out(
         asJson
           ? `${formatPrintableJson({ ...overview, schemaVersion }, 2)}\n`
-          : nameProgram(formatStatus(overview, isWide), io),
+          : adaptProgramName(formatStatus(overview, isWide), io),
       );
-      return isClusterWell(overview) ? 0 : 1;
+      return isClusterHealthy(overview) ? 0 : 1;
     } finally {
       await source.close();
     }

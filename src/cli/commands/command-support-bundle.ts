@@ -11,7 +11,7 @@ import { openCluster } from '../overview/open-source.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 
-const ofDirector = "Default: the running director's, or the package's.";
+const defaultHelpText = "Default: the running director's, or the package's.";
 
 export const supportBundleCommand: Command = {
   name: 'support-bundle',
@@ -34,9 +34,9 @@ Exit status: 0 if the archive was written.`,
       name: 'manifests',
       type: 'string',
       placeholder: 'DIR',
-      description: `Directory of a host's manifests. ${ofDirector}`,
+      description: `Directory of a host's manifests. ${defaultHelpText}`,
     },
-    { ...configFlag, description: `Configuration file of a host. ${ofDirector}` },
+    { ...configFlag, description: `Configuration file of a host. ${defaultHelpText}` },
     ...viewFlags,
   ],
   takesArguments: false,

@@ -6,7 +6,7 @@ import { systemTimers } from '#kube';
 import { finishHaproxy, openSwitchEndpoint, runSwitch, switchFolderOf, type RunningSwitch } from '#switch';
 import {
   UsageError,
-  oneOf,
+  requireOneOf,
   requireString,
   type Command,
   type CommandInput,
@@ -21,17 +21,20 @@ import { logFlags } from '../flags/log-flags.ts';
 import { openAccessLog, openLog } from '../process/logger.ts';
 import { divideFiles, findLowFileLimit, fitConnections } from '../process/connection-limit.ts';
 import { openControlSocket } from '../process/control-socket.ts';
-import { takeServiceManager } from '../process/service-manager.ts';
+import { prepareSystemdNotify } from '../process/service-manager.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
-import { answerRoutesQuestion } from './routes-question.ts';
-import { answerAsSwitch } from './stats-question.ts';
+import { handleRoutesQuery } from './routes-query.ts';
+import { handleSwitchStatsQuery } from './stats-query.ts';
 
-/** Each thread of each worker has a cache, and the memory limit of a pod does not grow with its node. */
+/**
+ * The default number of HAProxy's threads in a pod. Each thread of each worker has its own memory cache, and a pod's
+ * memory limit does not grow with the processors of its node.
+ */
 const podThreads = 4;
-/** More would need thread groups. */
-const mostThreads = 64;
+/** HAProxy needs thread groups for more threads than this. */
+const maxThreads = 64;
 
 export const switchCommand: Command = {
   name: 'switch',
@@ -153,8 +156,8 @@ SIGTERM and SIGINT stop the process, and HAProxy keeps serving. SIGHUP reloads t
 };
 
 async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<number> {
-  const onStop = oneOf(input, 'on-stop', ['keep', 'finish']);
-  const accessLog = oneOf(input, 'access-log', ['off', 'errors', 'all']);
+  const onStop = requireOneOf(input, 'on-stop', ['keep', 'finish']);
+  const accessLog = requireOneOf(input, 'access-log', ['off', 'errors', 'all']);
   const stateDirectory = requireString(input, 'state-dir');
   if (input.strings['finish-after'] !== undefined) {
     const delayMs = readNumber(input, 'finish-after') * 1000;
@@ -168,7 +171,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   const stopped = waitForStop();
   const { logger } = openLog(input, io);
   const maxConnections = readMaxConnections(input, logger);
-  const reportReady = takeServiceManager(logger);
+  const reportReady = prepareSystemdNotify(logger);
   const { manifests: manifestFolder } = input.strings;
   const connection = manifestFolder === undefined ? connect(input, io) : undefined;
   const listen = readListen(
@@ -204,7 +207,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
             quotas,
           },
     stateDirectory,
-    startsHaproxy: oneOf(input, 'haproxy', ['start', 'wait']) === 'start',
+    startsHaproxy: requireOneOf(input, 'haproxy', ['start', 'wait']) === 'start',
     settings: {
       // HAProxy drops to the unprivileged uid 65534, since it needs no privileges once it has bound its ports.
       uid: process.getuid?.() === 0 ? 65_534 : undefined,
@@ -230,7 +233,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   });
   const control = await openControlSocket(
     switchFolderOf(stateDirectory),
-    (line) => answerAsSwitch(line, running) ?? answerRoutesQuestion(running, line),
+    (line) => handleSwitchStatsQuery(line, running) ?? handleRoutesQuery(running, line),
   ).catch((error: unknown) => logger.warn('"routes explain" cannot reach this process', { error }));
   reportReady();
   const signal = await stopped;
@@ -270,17 +273,17 @@ function readThreads(input: CommandInput): number | undefined {
   if (!isGiven && input.strings['haproxy'] !== 'wait') return undefined;
   // Unlike availableParallelism, this ignores the CPU limit of our container, which is not that of HAProxy.
   const processors = cpus().length || 1;
-  return Math.min(isGiven ? readNumber(input, 'max-threads') : podThreads, processors, mostThreads);
+  return Math.min(isGiven ? readNumber(input, 'max-threads') : podThreads, processors, maxThreads);
 }
 
 /** @returns undefined to let HAProxy accept as many connections as its open file limit allows */
 function readMaxConnections(input: CommandInput, logger: Logger): number | undefined {
   if (input.strings['max-connections'] === undefined) {
-    const fitting = fitConnections();
-    return findLowFileLimit(fitting) === undefined ? fitting : undefined;
+    const fittingMemory = fitConnections();
+    return findLowFileLimit(fittingMemory) === undefined ? fittingMemory : undefined;
   }
   const desired = readNumber(input, 'max-connections');
-  // Root can raise the limit.
+  // Root can raise the limit of open files, so it is checked only for other users.
   const openFiles = process.getuid?.() === 0 ? undefined : findLowFileLimit(desired);
   if (openFiles === undefined) return desired;
   logger.warn(

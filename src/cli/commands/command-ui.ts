@@ -6,7 +6,7 @@ import { openOverviewSource } from '../overview/open-source.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 
-const usualPort = 9444;
+const defaultPort = 9444;
 
 export const uiCommand: Command = {
   name: 'ui',
@@ -19,14 +19,14 @@ directors and real servers over the last five minutes. It reads with your rights
 It listens only on 127.0.0.1. The link contains a random token, and any local user who has it sees what you see. To
 open the page from another host, forward any local port and use that one in the link:
 
-  ssh -L 8080:127.0.0.1:${usualPort} HOST`,
+  ssh -L 8080:127.0.0.1:${defaultPort} HOST`,
   flags: [
     ...viewFlags,
     {
       name: 'port',
       type: 'string',
       placeholder: 'PORT',
-      description: `Port to listen on; 0 is any free one. Default: ${usualPort}, or a free one if that is taken.`,
+      description: `Port to listen on; 0 is any free one. Default: ${defaultPort}, or a free one if that is taken.`,
     },
     {
       name: 'interval',
@@ -49,7 +49,7 @@ open the page from another host, forward any local port and use that one in the 
         timers: systemTimers,
       });
       const server = await servePage({
-        ports: port === undefined ? [usualPort, 0] : [port],
+        ports: port === undefined ? [defaultPort, 0] : [port],
         files: readPageFiles(import.meta.dirname),
         getView: (query) => selectView(live.state, query),
         findClient: (query) => findClient(source, namespace, query),
@@ -70,10 +70,10 @@ open the page from another host, forward any local port and use that one in the 
 function readWholeNumber(
   input: CommandInput,
   name: string,
-  [least, most]: readonly [number, number],
+  [min, max]: readonly [number, number],
 ): number | undefined {
   const text = input.strings[name];
   if (text === undefined) return undefined;
-  if (/^\d+$/.test(text) && Number(text) >= least && Number(text) <= most) return Number(text);
-  throw new UsageError(`--${name} must be a whole number from ${least} to ${most}, not "${text}"`);
+  if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+  throw new UsageError(`--${name} must be a whole number from ${min} to ${max}, not "${text}"`);
 }

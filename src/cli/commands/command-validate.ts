@@ -4,7 +4,7 @@ import { validateManifests } from '#director';
 import { readManifestPaths, type Counts, type Severity, type ManifestReading } from '#manifests';
 import { formatPrintableJson } from '#overview';
 import { validateRoutes } from '#switch';
-import { oneOf, UsageError, type Command, type CommandIo } from '../command.ts';
+import { requireOneOf, UsageError, type Command, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { configFlag } from '../flags/common-flags.ts';
@@ -55,9 +55,9 @@ Exit status: 0 without errors, 1 with errors.`,
     ...outputFlags,
   ],
   takesArguments: true,
-  run: (given, io) => {
-    const isCluster = oneOf(given, 'to', ['files', 'cluster']) === 'cluster';
-    const input = isCluster ? given : withPackagedPaths(given);
+  run: (rawInput, io) => {
+    const isCluster = requireOneOf(rawInput, 'to', ['files', 'cluster']) === 'cluster';
+    const input = isCluster ? rawInput : withPackagedPaths(rawInput);
     const asJson = isJson(input);
     const paths = [...input.positionals, ...[input.strings['manifests'] ?? []].flat()];
     if (paths.length === 0) throw new UsageError('name at least one file or folder');
@@ -72,15 +72,16 @@ Exit status: 0 without errors, 1 with errors.`,
       omitted,
       ingresses = [],
       seemsForCluster = false,
-      ...found
+      ...validation
     } = isCluster
       ? checkForCluster(paths, values)
       : checkForHost(paths, config, isQuiet ? { err: () => {} } : io);
-    const problems = found.problems
+    const problems = validation.problems
       .filter(({ severity }) => !isQuiet || severity !== 'note')
       .toSorted((a, b) => a.where.localeCompare(b.where, 'en', { numeric: true }));
     const label = (severity: Severity) => (severity === 'error' ? '' : `${severity}: `);
-    const count = (of: Severity) => omitted[of] + problems.filter(({ severity }) => severity === of).length;
+    const count = (wanted: Severity) =>
+      omitted[wanted] + problems.filter(({ severity }) => severity === wanted).length;
     const [errors, warnings] = [count('error'), count('warning')];
     const status = errors === 0 ? 0 : 1;
     if (asJson) {
@@ -94,40 +95,41 @@ Exit status: 0 without errors, 1 with errors.`,
       io.out(`${formatPrintableJson(result, 2)}\n`);
       return Promise.resolve(status);
     }
-    // One file often has all Ingresses of a cluster, and each needs its verdict.
-    const judged = new Set<unknown>(ingresses.map(({ object }) => object));
-    const lines = problems.map((one) => ({
-      ...one,
-      isAlwaysListed: 'object' in one && judged.has(one.object),
+    // One file often has all Ingresses of a cluster. Their problems are listed even beyond the limit for one file,
+    // because the user needs the result of each.
+    const checkedIngresses = new Set<unknown>(ingresses.map(({ object }) => object));
+    const lines = problems.map((problem) => ({
+      ...problem,
+      isAlwaysListed: 'object' in problem && checkedIngresses.has(problem.object),
     }));
     io.out(formatProblems(lines, label, isQuiet ? { ...omitted, note: 0 } : omitted));
     const counts = [
       errors === 0 ? 'no errors' : formatCount(errors, 'error'),
       ...(warnings === 0 ? [] : [formatCount(warnings, 'warning')]),
     ];
-    if (!isQuiet) io.out(`${formatVerdicts(ingresses)}${summary}: ${counts.join(', ')}\n`);
+    if (!isQuiet) io.out(`${formatIngressSummary(ingresses)}${summary}: ${counts.join(', ')}\n`);
     if (seemsForCluster && !isQuiet)
       io.out('These manifests seem to be for a cluster. Check them with --to cluster.\n');
     return Promise.resolve(status);
   },
 };
 
-type Verdicts = ReturnType<typeof validateForCluster>['ingresses'];
+type IngressResults = ReturnType<typeof validateForCluster>['ingresses'];
 
-function formatVerdicts(ingresses: Verdicts): string {
+function formatIngressSummary(ingresses: IngressResults): string {
   if (ingresses.length === 0) return '';
   const {
     Served = [],
     Differs = [],
     Closed = [],
     Unprotected,
-  } = Object.groupBy(ingresses, ({ verdict }) => verdict);
-  const lost = Unprotected ? `, ${Unprotected.length} whose protection is lost` : '';
-  return `Ingresses: ${Served.length} served, ${Differs.length} served with differences, ${Closed.length} closed in whole or in part${lost}\n`;
+  } = Object.groupBy(ingresses, ({ verdict: result }) => result);
+  const unprotectedText = Unprotected ? `, ${Unprotected.length} whose protection is lost` : '';
+  return `Ingresses: ${Served.length} served, ${Differs.length} served with differences, ${Closed.length} closed in whole or in part${unprotectedText}\n`;
 }
 
-interface Checked {
-  readonly ingresses?: Verdicts;
+interface ValidationResult {
+  readonly ingresses?: IngressResults;
   readonly seemsForCluster?: boolean;
   readonly summary: string;
   readonly omitted: Counts;
@@ -142,13 +144,13 @@ function checkForHost(
   paths: readonly string[],
   config: string | undefined,
   io: Pick<CommandIo, 'err'>,
-): Checked {
+): ValidationResult {
   const read = (path: string | undefined) => (path === undefined ? undefined : readConfiguration(path));
-  const found = validateManifests(paths, read(config), () => read(findHostConfiguration(io)));
+  const validation = validateManifests(paths, read(config), () => read(findHostConfiguration(io)));
   return {
-    ...found,
-    problems: [...found.problems, ...validateRoutes(found.reading)],
-    seemsForCluster: hasClusterObjects(found.reading),
+    ...validation,
+    problems: [...validation.problems, ...validateRoutes(validation.reading)],
+    seemsForCluster: hasClusterObjects(validation.reading),
   };
 }
 
@@ -162,7 +164,7 @@ function hasClusterObjects({ objects, services = [] }: ManifestReading): boolean
   );
 }
 
-function checkForCluster(paths: readonly string[], valuesFile: string | undefined): Checked {
+function checkForCluster(paths: readonly string[], valuesFile: string | undefined): ValidationResult {
   const values = valuesFile === undefined ? undefined : readChartValues(valuesFile);
   const reading = readManifestPaths(paths);
   return { ...validateForCluster(reading, values), omitted: { ...reading.omitted, note: 0 } };

@@ -12,15 +12,20 @@ import { askControlSocket, controlSocketFile } from '../process/control-socket.t
 import { foldText } from '../fold-text.ts';
 import { formatExplanation, formatFromStatuses, formatStatic } from '../format/format-weights.ts';
 import { weightsAdvice } from '../format/weights-advice.ts';
-import type { WeightsResponse, WeightsQuestion } from './weights-question.ts';
-import { findLeader, readWeightsSubject, usualNamespace, type LeaderPod } from './weights-subject.ts';
+import type { WeightsResponse, WeightsRequest } from './weights-query.ts';
+import {
+  findLeader,
+  readWeightsSubject,
+  defaultControllerNamespace,
+  type LeaderPod,
+} from './weights-subject.ts';
 import { ipOf } from '#overview';
 import { inNamespace } from '../flags/find-namespace.ts';
-import { kindOf, parseSubject, type Subject } from '../flags/subject.ts';
+import { kindOf, parseSubject, type CommandSubject } from '../flags/subject.ts';
 import { chooseCluster, readNamespace } from '../flags/view-flags.ts';
 
 /** Where the chart's controller has its control socket. */
-const usualFolder = '/run/lvs-operator';
+const controllerSocketFolder = '/run/lvs-operator';
 /** The controller's container in the chart's Deployment. */
 const container = 'controller';
 const execTimeoutMs = 30_000;
@@ -51,7 +56,7 @@ With --json, it runs the line itself, which requires the same permissions as "ku
       placeholder: 'NS',
       description:
         'Namespace of the controllers and of their Lease. Without this flag, it is also searched for.',
-      default: usualNamespace,
+      default: defaultControllerNamespace,
       isDefaultDeferred: true,
     },
     {
@@ -65,7 +70,7 @@ With --json, it runs the line itself, which requires the same permissions as "ku
       name: 'control-dir',
       type: 'string',
       placeholder: 'DIR',
-      description: `Directory of the control socket of the controller. Default: ${usualFolder}.`,
+      description: `Directory of the control socket of the controller. Default: ${controllerSocketFolder}.`,
     },
     {
       name: stateDirFlag.name,
@@ -79,7 +84,7 @@ With --json, it runs the line itself, which requires the same permissions as "ku
   run: runWeightsCommand,
 };
 
-interface Question {
+interface WeightsQuery {
   readonly namespace: string;
   readonly name: string;
   /** The addresses to show. An empty list shows all. */
@@ -92,7 +97,7 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
     io.out(weightsAdvice);
     return 0;
   }
-  const { subject, addresses } = readQuestion(input);
+  const { subject, addresses } = readArguments(input);
   const namespace = subject.namespace ?? readNamespace(input) ?? 'default';
   const asJson = isJson(input);
   const folder = input.strings['control-dir'] ?? input.strings[stateDirFlag.name];
@@ -101,38 +106,45 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
   if (isIndirect && folder !== undefined)
     throw new UsageError(`name the VirtualService of this ${subject.kind}`);
   if (isIndirect) return explainFromStatuses(subject, addresses, input, io);
-  const answer = await askProcess(folder ?? findLocalFolder(input, io), {
+  const response = await askProcess(folder ?? findLocalFolder(input, io), {
     namespace,
     name: subject.name ?? '',
     addresses,
   });
-  if (answer.explanation !== undefined) {
-    const { explanation } = answer;
+  if (response.explanation !== undefined) {
+    const { explanation } = response;
     io.out(asJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatExplanation(explanation));
     return 0;
   }
-  if (folder !== undefined || answer.isFinal === true) {
-    io.err(`lvs-operator weights: ${answer.why}.\n`);
+  if (folder !== undefined || response.isFinal === true) {
+    io.err(`lvs-operator weights: ${response.why}.\n`);
     return 1;
   }
   return explainFromStatuses(subject, addresses, input, io);
 }
 
-/** The controller's folder in its pod. Elsewhere that of a director, unless a flag names a cluster. */
+/**
+ * Returns the folder of the control socket to ask: the controller's inside its pod or if a flag names a cluster, and
+ * otherwise a director's.
+ */
 function findLocalFolder(input: CommandInput, io: CommandIo): string {
-  return isClusterNamed(input, io) || existsSync(controlSocketFile(usualFolder))
-    ? usualFolder
+  return isClusterNamed(input, io) || existsSync(controlSocketFile(controllerSocketFolder))
+    ? controllerSocketFolder
     : String(stateDirFlag.default);
 }
 
 /** @throws UsageError */
-function readQuestion({ positionals }: CommandInput): { subject: Subject; addresses: readonly string[] } {
+function readArguments({ positionals }: CommandInput): {
+  subject: CommandSubject;
+  addresses: readonly string[];
+} {
   const [verb, ...words] = positionals;
   const [first, second] = words;
   if (verb !== 'explain' || first === undefined)
     throw new UsageError('name a VirtualService: weights explain NAME');
   const parse = (address: string): string | undefined => tryParseIpAddress(ipOf({ address }));
-  // Without the API group, so that the kind of another project is refused as such.
+  // The API group is cut off, so that a kind of another project counts as a kind here, and `parseSubject` rejects it as
+  // such.
   const isKind = kindOf(first.replace(/\.[^/]*/, '')) !== undefined;
   const length = isKind && second !== undefined && parse(second) === undefined ? 2 : 1;
   return {
@@ -153,29 +165,29 @@ type ProcessResponse =
 /** Queries a controller or a standalone director through the control socket in this directory. Never rejects. */
 async function askProcess(
   folder: string,
-  { namespace, name, addresses }: Question,
+  { namespace, name, addresses }: WeightsQuery,
 ): Promise<ProcessResponse> {
   const file = controlSocketFile(folder);
   if (!existsSync(file)) return { why: `no controller or director runs here: there is no ${file}` };
   const key = objectKey({ namespace, name });
-  const question: WeightsQuestion = { weights: key };
-  let answer: WeightsResponse | { readonly problem: string };
+  const query: WeightsRequest = { weights: key };
+  let response: WeightsResponse | { readonly problem: string };
   try {
-    answer = JSON.parse(await askControlSocket(file, JSON.stringify(question))) as typeof answer;
+    response = JSON.parse(await askControlSocket(file, JSON.stringify(query))) as typeof response;
   } catch (error) {
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     return { why: `no response at ${file} (${reason})` };
   }
-  if ('problem' in answer)
+  if ('problem' in response)
     return { why: `the process at ${file} is not a controller or a standalone director of this version` };
-  const { explanation } = answer;
-  if (explanation === undefined && answer.isDirector === true) {
+  const { explanation } = response;
+  if (explanation === undefined && response.isDirector === true) {
     const why = `the director computes no weights for ${key}: it is not served, or has no weightPolicy; see "lvs-operator status"`;
     return { why, isFinal: true };
   }
   if (explanation === undefined)
     return {
-      why: answer.isLeading
+      why: response.isLeading
         ? `the controller computes no weights for ${key}: it does not exist, or its weights are static`
         : 'this controller is not the leader, so it computes no weights',
     };
@@ -187,7 +199,7 @@ async function askProcess(
 
 /** Prints the weights from the statuses, and how to get the details from the leader. */
 async function explainFromStatuses(
-  subject: Subject,
+  subject: CommandSubject,
   addresses: readonly string[],
   input: CommandInput,
   io: CommandIo,
@@ -204,7 +216,7 @@ async function explainFromStatuses(
       readWeightsSubject(connection.client, { ...subject, namespace }),
     );
     const { metadata, spec } = virtualService;
-    const question = { namespace: metadata.namespace, name: metadata.name, addresses };
+    const query = { namespace: metadata.namespace, name: metadata.name, addresses };
     if (!asJson && (!hasAdvisedWeights(spec) || findLoadWeightProblem(spec.scheduler) !== undefined)) {
       io.out(formatStatic(virtualService, realServers));
       return 0;
@@ -213,20 +225,20 @@ async function explainFromStatuses(
       namespace: input.strings['controller-namespace'] || undefined,
       name: requireString(input, 'lease-name'),
     });
-    const rest =
+    const leaderHint =
       'pod' in leader
-        ? `For measurements and steps, query the leading controller:\n  ${execLine(leader, question, input)}`
+        ? `For measurements and steps, query the leading controller:\n  ${execLine(leader, query, input)}`
         : foldText(`Only the leading controller has measurements and steps. ${leader.why}`);
     if (asJson) {
       const { stdout, failure } =
         'pod' in leader
-          ? await askLeader(connection, leader, question, input)
-          : { stdout: '', failure: rest };
+          ? await askLeader(connection, leader, query, input)
+          : { stdout: '', failure: leaderHint };
       if (failure !== undefined) io.err(`${failure}\n`);
       else io.out(stdout);
       return failure === undefined ? 0 : 1;
     }
-    io.out(`${formatFromStatuses(virtualService, realServers, addresses)}\n${rest}\n`);
+    io.out(`${formatFromStatuses(virtualService, realServers, addresses)}\n${leaderHint}\n`);
     return 0;
   } finally {
     await connection.close();
@@ -237,12 +249,12 @@ async function explainFromStatuses(
 async function askLeader(
   connection: ClusterConnection,
   leader: LeaderPod,
-  question: Question,
+  query: WeightsQuery,
   input: CommandInput,
 ): ReturnType<ClusterConnection['exec']> {
   const { namespace, pod } = leader;
   // With --control-dir, a controller that has just lost the Lease does not forward the query.
-  const command = [...commandInPod(question, input), '--control-dir', usualFolder];
+  const command = [...commandInPod(query, input), '--control-dir', controllerSocketFolder];
   try {
     return await connection.exec({ namespace, pod, container, command, timeoutMs: execTimeoutMs });
   } catch (error) {
@@ -250,23 +262,23 @@ async function askLeader(
       `The leading controller cannot be queried. ${formatErrorForUser(error)} This needs permission to get and ` +
         `create pods/exec in ${namespace}. A user who has it can run:`,
     );
-    return { stdout: '', failure: `${why}\n  ${execLine(leader, question, input)}` };
+    return { stdout: '', failure: `${why}\n  ${execLine(leader, query, input)}` };
   }
 }
 
-function commandInPod({ namespace, name, addresses }: Question, input: CommandInput): string[] {
+function commandInPod({ namespace, name, addresses }: WeightsQuery, input: CommandInput): string[] {
   const json = isJson(input) ? ['--json'] : [];
   return ['lvs-operator', 'weights', 'explain', name, ...addresses, '--namespace', namespace, ...json];
 }
 
 /** Returns a `kubectl exec` line for the same cluster as this command, quoted for a shell. */
-function execLine({ namespace, pod }: LeaderPod, question: Question, input: CommandInput): string {
+function execLine({ namespace, pod }: LeaderPod, query: WeightsQuery, input: CommandInput): string {
   const cluster = clusterFlags.flatMap((flag) => {
     const value = input.strings[flag.name];
     return value === undefined ? [] : [`--${flag.name}`, value];
   });
   const kubectl = ['kubectl', ...cluster, '-n', namespace, 'exec', pod, '--'];
-  return [...kubectl, ...commandInPod(question, input)].map(quoteForShell).join(' ');
+  return [...kubectl, ...commandInPod(query, input)].map(quoteForShell).join(' ');
 }
 
 function quoteForShell(word: string): string {

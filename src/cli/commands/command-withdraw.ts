@@ -1,5 +1,5 @@
 import { withdrawDirectors } from '#controller';
-import { clusterFlags, connectAsPerson } from '../flags/cluster-flags.ts';
+import { clusterFlags, connectAsUser } from '../flags/cluster-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 
@@ -56,7 +56,7 @@ async function runWithdraw(input: CommandInput, io: CommandIo): Promise<number> 
     throw new UsageError(`--timeout must be a number of seconds, not "${timeout}"`);
   const namespace = requireString(input, 'namespace');
   const daemonSet = requireString(input, 'daemonset');
-  const connection = connectAsPerson(input, io, 'Without a cluster, run "lvs-operator cleanup" on the host.');
+  const connection = connectAsUser(input, io, 'Without a cluster, run "lvs-operator cleanup" on the host.');
   const stop = new AbortController();
   void waitForStop().then(() => stop.abort());
   try {

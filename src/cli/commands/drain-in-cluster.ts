@@ -14,10 +14,10 @@ import {
 import type { KubeObject, ResourceType } from '#kube';
 import type { CommandIo } from '../command.ts';
 import { inNamespace } from '../flags/find-namespace.ts';
-import type { Subject } from '../flags/subject.ts';
+import type { CommandSubject } from '../flags/subject.ts';
 import type { ClusterTarget } from '../flags/view-flags.ts';
 import { awaitDrained, readDirectorDrain } from './await-drained.ts';
-import { describeResult, parseServerAddress, warnOfUnserved } from './drain-server.ts';
+import { describeDrainResult, parseServerAddress, warnOfUnserved } from './drain-server.ts';
 import { noteNodeAddresses, ownHostNote, warnBeforeDrain } from './find-successor.ts';
 
 interface ClusterDrain {
@@ -32,7 +32,7 @@ interface ClusterDrain {
 const fieldManager = 'lvs-operator-drain';
 
 /** @returns the exit status */
-export async function drainInCluster(subject: Subject, drain: ClusterDrain): Promise<number> {
+export async function drainInCluster(subject: CommandSubject, drain: ClusterDrain): Promise<number> {
   const { target, isDrain, waitSignal: signal, io } = drain;
   if (subject.kind === 'Director') return drainDirector(subject.name ?? '', drain);
   const changed = await patchSubject(subject, drain);
@@ -47,13 +47,13 @@ export async function drainInCluster(subject: Subject, drain: ClusterDrain): Pro
     for (const bypass of new Set(effects.flatMap(({ bypasses }) => bypasses))) io.err(`Warning: ${bypass}\n`);
     if (signal === undefined) return 0;
     const read = async () => {
-      const all = await Promise.all(watches.map((watch) => watch.readProgress()));
-      return all.reduce((first, next) => (first.kind === 'drained' ? next : first));
+      const progress = await Promise.all(watches.map((watch) => watch.readProgress()));
+      return progress.reduce((first, next) => (first.kind === 'drained' ? next : first));
     };
     const title =
       subject.kind === 'Server'
         ? `Server ${subject.name}`
-        : changed.map((one) => `${one.kind} ${objectKey(one)}`).join(', ');
+        : changed.map((drained) => `${drained.kind} ${objectKey(drained)}`).join(', ');
     return await awaitDrained(read, { subject: title, io, signal });
   } finally {
     await Promise.all(watches.map((watch) => watch.close()));
@@ -72,21 +72,21 @@ async function drainDirector(
   );
   if (isDrain) io.out((await noteNodeAddresses(connection, name).catch(() => '')) + ownHostNote);
   if (signal === undefined) return 0;
-  const asked = { connection, name, generation: Number(metadata['generation']), signal };
-  return awaitDrained(() => readDirectorDrain(asked), { subject: `Director ${name}`, io, signal });
+  const directorDrain = { connection, name, generation: Number(metadata['generation']), signal };
+  return awaitDrained(() => readDirectorDrain(directorDrain), { subject: `Director ${name}`, io, signal });
 }
 
-function annotate({ isDrain, reason }: ClusterDrain): object {
+function annotationPatch({ isDrain, reason }: ClusterDrain): object {
   return { metadata: { annotations: { [drainAnnotation]: isDrain ? reason : null } } };
 }
 
 /** @returns the objects that were patched, at least one */
-async function patchSubject(subject: Subject, drain: ClusterDrain): Promise<readonly DrainTarget[]> {
+async function patchSubject(subject: CommandSubject, drain: ClusterDrain): Promise<readonly DrainTarget[]> {
   const { target, isDrain, io } = drain;
   const { client } = target.connection;
   const { kind, name = '' } = subject;
   if (kind === 'Node') {
-    await client.mergePatch(nodeType, { name }, annotate(drain), { fieldManager });
+    await client.mergePatch(nodeType, { name }, annotationPatch(drain), { fieldManager });
     io.out(
       `Node ${name} ${isDrain ? 'drains: real servers on it get no new connections' : 'no longer drains'}.\n`,
     );
@@ -101,14 +101,14 @@ async function patchSubject(subject: Subject, drain: ClusterDrain): Promise<read
   }
   const [type, patch] =
     kind === 'Pod'
-      ? [podType, annotate(drain)]
+      ? [podType, annotationPatch(drain)]
       : [realServerType, { spec: { state: isDrain ? 'Drained' : 'Enabled' } }];
   const changed = await inNamespace(subject, drain, async (namespace) => {
     await client.mergePatch(type, { namespace, name }, patch, { fieldManager });
     return { kind, namespace, name };
   });
   const title = formatObjectRef(changed);
-  io.out(kind === 'Pod' || isDrain ? describeResult(title, isDrain) : `${title} is enabled.\n`);
+  io.out(kind === 'Pod' || isDrain ? describeDrainResult(title, isDrain) : `${title} is enabled.\n`);
   return [changed];
 }
 
@@ -122,18 +122,18 @@ async function patchAddress(
   const { client } = target.connection;
   const list = async (type: ResourceType, options = {}): Promise<readonly KubeObject[]> =>
     (await client.listPage(type, { ...options, namespace }, {})).items as readonly KubeObject[];
-  const isIt = (text: string): boolean => tryParseIpAddress(text) === ip;
+  const isDrainedIp = (text: string): boolean => tryParseIpAddress(text) === ip;
   const changed: DrainTarget[] = [];
   const patch = async (type: ResourceType, name: string, change: object): Promise<void> => {
     const object = { kind: type.kind, namespace, name };
     await client.mergePatch(type, object, change, { fieldManager });
-    io.out(describeResult(`Server ${ip} of ${formatObjectRef(object)}`, isDrain));
+    io.out(describeDrainResult(`Server ${ip} of ${formatObjectRef(object)}`, isDrain));
     changed.push({ ...object, ip });
   };
   for (const { metadata, spec } of await list(realServerType)) {
     const { addresses = [], drainedAddresses: before = [] } = spec as Partial<Record<string, string[]>>;
-    if (![...addresses, ...before].some(isIt)) continue;
-    const after = [...before.filter((one) => !isIt(one)), ...(isDrain ? [ip] : [])];
+    if (![...addresses, ...before].some(isDrainedIp)) continue;
+    const after = [...before.filter((address) => !isDrainedIp(address)), ...(isDrain ? [ip] : [])];
     // A merge patch replaces the whole list, so it must fail if another user has just changed that.
     await patch(realServerType, metadata.name, {
       metadata: { resourceVersion: metadata.resourceVersion },
@@ -142,6 +142,6 @@ async function patchAddress(
   }
   const pods = changed.length > 0 ? [] : (await list(podType, livePods)).map(podParser());
   for (const { name } of pods.filter(({ ips }) => ips.includes(ip)))
-    await patch(podType, name, annotate(drain));
+    await patch(podType, name, annotationPatch(drain));
   return changed.length > 0 ? changed : undefined;
 }

@@ -23,8 +23,8 @@ interface DirectorState {
 }
 
 const intervalMs = 250;
-/** How many times to ask whether the director has applied the request. */
-const attempts = 120;
+/** How often the command polls for the director to apply the request, before it gives up. */
+const maxAttempts = 120;
 
 class DrainFailure extends Error {
   override readonly name = 'DrainFailure';
@@ -35,10 +35,13 @@ export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
   const { maintenance, waitSignal, io } = drain;
   try {
     if (maintenance !== null) {
-      const { warnings = [] } = await ask(drain.stateDirectory, { about: 'drain', wantsWarnings: true });
+      const { warnings = [] } = await askDirector(drain.stateDirectory, {
+        about: 'drain',
+        wantsWarnings: true,
+      });
       for (const warning of warnings) io.err(`Warning: ${warning}\n`);
     }
-    const { hasSuccessor } = await request(drain);
+    const { hasSuccessor } = await requestMaintenance(drain);
     io.out(
       maintenance === null
         ? 'This director takes new connections again.\n'
@@ -56,9 +59,9 @@ export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
 }
 
 /** Sends the request, and waits until a reconcile has applied it. */
-async function request({ stateDirectory, maintenance }: LocalDrain): Promise<DirectorState> {
-  for (let attempt = 0; attempt < attempts; attempt++) {
-    const state = await ask(stateDirectory, { about: 'drain', maintenance });
+async function requestMaintenance({ stateDirectory, maintenance }: LocalDrain): Promise<DirectorState> {
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    const state = await askDirector(stateDirectory, { about: 'drain', maintenance });
     if (state.conditions.has('Drained') === (maintenance !== null)) return state;
     await pause(systemTimers, intervalMs, new AbortController().signal);
   }
@@ -68,7 +71,7 @@ async function request({ stateDirectory, maintenance }: LocalDrain): Promise<Dir
 async function awaitLastConnection({ stateDirectory, io }: LocalDrain, signal: AbortSignal): Promise<void> {
   let printed = '';
   while (!signal.aborted) {
-    const drained = (await ask(stateDirectory, { about: 'drain' })).conditions.get('Drained');
+    const drained = (await askDirector(stateDirectory, { about: 'drain' })).conditions.get('Drained');
     if (drained === undefined) throw new DrainFailure('another user ended the drain.');
     if (drained.message !== printed) io.out(`${drained.message}\n`);
     printed = drained.message;
@@ -78,11 +81,11 @@ async function awaitLastConnection({ stateDirectory, io }: LocalDrain, signal: A
   throw new DrainFailure('stopped waiting. This director is still draining.');
 }
 
-async function ask(stateDirectory: string, question: DrainRequest): Promise<DirectorState> {
+async function askDirector(stateDirectory: string, drainRequest: DrainRequest): Promise<DirectorState> {
   const file = controlSocketFile(stateDirectory);
   let response: DrainResponse;
   try {
-    response = JSON.parse(await askControlSocket(file, JSON.stringify(question))) as DrainResponse;
+    response = JSON.parse(await askControlSocket(file, JSON.stringify(drainRequest))) as DrainResponse;
   } catch (error) {
     const reason = error instanceof Error && 'code' in error ? String(error.code) : String(error);
     throw new DrainFailure(
@@ -91,5 +94,8 @@ async function ask(stateDirectory: string, question: DrainRequest): Promise<Dire
     );
   }
   if ('problem' in response) throw new DrainFailure(`${response.problem}.`);
-  return { ...response, conditions: new Map(response.conditions.map((one) => [one.type, one])) };
+  return {
+    ...response,
+    conditions: new Map(response.conditions.map((condition) => [condition.type, condition])),
+  };
 }

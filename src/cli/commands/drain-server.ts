@@ -17,7 +17,7 @@ interface ServerDrain {
 
 const intervalMs = 500;
 /** How many times to ask whether the drain is applied. */
-const attempts = 60;
+const maxAttempts = 60;
 
 /** Also takes an address with a port, as `inspect` prints it. @throws UsageError */
 export function parseServerAddress(address: string): IpAddress {
@@ -35,26 +35,26 @@ export async function drainServerOnHost(
   const source = openHostSource({ stateDirectory });
   const read = (): Promise<Overview> => source.read({ detail: 'RealServers' });
   const before = await read();
-  if (!listDrained(stateDirectory).includes(ip)) requireChange(before, { ip, isDrain });
+  if (!listDrained(stateDirectory).includes(ip)) requireDrainable(before, { ip, isDrain });
   try {
     // A rolling update runs this command for several servers at once.
     withFileLock(join(stateDirectory, drainedServersLock), () => {
-      const others = listDrained(stateDirectory).filter((one) => one !== ip);
+      const others = listDrained(stateDirectory).filter((address) => address !== ip);
       writeDrainedServers(stateDirectory, isDrain ? [...others, ip] : others);
     });
   } catch (cause) {
     if (isLvsError(cause, 'LVS_CONFIG_INVALID')) throw cause;
     throw failure(`The drain cannot be stored: ${formatErrorForUser(cause)}.`, 'Run it as root.');
   }
-  const has = async (...states: readonly RealServerOverview['state'][]): Promise<boolean> =>
+  const hasState = async (...states: readonly RealServerOverview['state'][]): Promise<boolean> =>
     listRows(await read(), ip).some(({ state }) => states.includes(state));
   const signal = waitSignal ?? new AbortController().signal;
-  for (let attempt = 0; isDrain && (await has('Serving')); attempt++) {
-    if (attempt === attempts || signal.aborted)
+  for (let attempt = 0; isDrain && (await hasState('Serving')); attempt++) {
+    if (attempt === maxAttempts || signal.aborted)
       throw failure('The drain is stored, but not applied yet.', 'See "lvs-operator status".');
     await pause(systemTimers, intervalMs, signal);
   }
-  io.out(describeResult(`Server ${ip}`, isDrain));
+  io.out(describeDrainResult(`Server ${ip}`, isDrain));
   if (isDrain) warnOfUnserved(findUnserved(ip, before, await read()), io);
   const peers = before.directors.slice(1).map(({ name, address = name }) => address);
   if (peers.length > 0) io.out(`This applies to this host only. Run the same on ${peers.join(', ')}.\n`);
@@ -62,7 +62,7 @@ export async function drainServerOnHost(
   const deadlines = listRows(await read(), ip).flatMap(({ drain }) => drain?.deadline ?? []);
   const latest = deadlines.toSorted().at(-1);
   if (latest !== undefined) io.err(`Waiting for its connections to end, until ${latest} at the latest.\n`);
-  while (await has('Serving', 'Draining')) {
+  while (await hasState('Serving', 'Draining')) {
     if (signal.aborted) throw failure('Stopped waiting.', 'The server is still draining.');
     await pause(systemTimers, 2 * intervalMs, signal);
   }
@@ -70,7 +70,10 @@ export async function drainServerOnHost(
   return 0;
 }
 
-/** A running director keeps the drains of an unusable file, so replacing that file would end them. */
+/**
+ * Returns the addresses that `drain server` has stored. It throws if the file is unusable: a running director still
+ * keeps the drains in it, and replacing the file would end them.
+ */
 function listDrained(stateDirectory: string): readonly IpAddress[] {
   const { value, problem, isForbidden } = readDrainedServers(stateDirectory);
   if (problem === undefined) return value?.addresses ?? [];
@@ -79,8 +82,11 @@ function listDrained(stateDirectory: string): readonly IpAddress[] {
     : failure(problem, 'Repair that file, or remove it to end all drains of this command.');
 }
 
-/** A mistyped address must not pass for a drained server. */
-function requireChange(overview: Overview, { ip, isDrain }: Omit<ServerDrain, 'io'>): void {
+/**
+ * Checks an address that is not drained yet. Throws for an undrain, and if no real server has the address, so that a
+ * mistyped address is not reported as drained.
+ */
+function requireDrainable(overview: Overview, { ip, isDrain }: Omit<ServerDrain, 'io'>): void {
   if (!isDrain)
     throw failure(
       `No command has drained ${ip} on this host.`,
@@ -96,30 +102,36 @@ function requireChange(overview: Overview, { ip, isDrain }: Omit<ServerDrain, 'i
     : failure(gap.message, 'Run it as root, while the director runs.');
 }
 
+/** Lists the real servers with this address. Sorry servers, which belong to a VirtualService itself, are left out. */
 function listRows({ services }: Pick<Overview, 'services'>, ip: IpAddress): readonly RealServerOverview[] {
   return services
     .flatMap(({ realServers = [] }) => realServers)
     .filter((row) => row.object?.kind !== 'VirtualService' && ipOf(row) === ip);
 }
 
-/** Each port and each backend of the L7 switch counts by itself. A sorry server is no replacement. */
+/**
+ * Names the services that the drain leaves without a serving server. Each port and each backend of the L7 switch is
+ * checked by itself, and a sorry server does not count.
+ */
 function findUnserved(ip: IpAddress, before: Overview, after: Overview): readonly string[] {
-  const placeOf = ({ backend, ipvsService }: RealServerOverview): string => backend ?? ipvsService ?? '';
+  const serviceKeyOf = ({ backend, ipvsService }: RealServerOverview): string => backend ?? ipvsService ?? '';
   const served = new Set(
     after.services
       .flatMap(({ realServers = [] }) => realServers)
       .filter(({ state, object }) => state === 'Serving' && object?.kind !== 'VirtualService')
-      .map(placeOf),
+      .map(serviceKeyOf),
   );
   // Without live figures, the servers that work are unknown.
   if (after.gaps.some(({ subject }) => subject === 'live figures')) return [];
   return before.services.flatMap((service) => {
-    const places = new Set(
+    const unservedKeys = new Set(
       listRows({ services: [service] }, ip)
-        .map(placeOf)
-        .filter((place) => !served.has(place)),
+        .map(serviceKeyOf)
+        .filter((key) => !served.has(key)),
     );
-    return places.size === 0 ? [] : `${formatObjectRef(service.object)} (${[...places].join(', ')})`;
+    return unservedKeys.size === 0
+      ? []
+      : `${formatObjectRef(service.object)} (${[...unservedKeys].join(', ')})`;
   });
 }
 
@@ -130,7 +142,7 @@ export function warnOfUnserved(services: readonly string[], io: Pick<CommandIo, 
     );
 }
 
-export function describeResult(subject: string, isDrain: boolean): string {
+export function describeDrainResult(subject: string, isDrain: boolean): string {
   return `${subject} ${isDrain ? 'drains: it gets no new connections' : 'no longer drains'}.\n`;
 }
 

@@ -13,13 +13,16 @@ import { isKubeError, type KubeObject } from '#kube';
 export const noSuccessorWarning =
   'No other director is known to take over, so new clients may be rejected until the undrain.\n';
 
-/** It goes to stdout, because scripts take any text on stderr for a reason not to go on. */
+/** This note goes to stdout, because scripts take any text on stderr as a reason to stop. */
 export const ownHostNote =
   'It also refuses the connections of its own host to VIPs.\n"lvs-operator drain --help" has a way around that.\n';
 
-const mostNamed = 5;
+const maxWarnings = 5;
 
-/** Says what clients would lose if the others took over from a director. Empty if the user may not list Directors. */
+/**
+ * Returns warnings about what clients would lose if the other directors took over from this one. The text is empty if
+ * the user may not list Directors.
+ */
 export async function warnBeforeDrain(
   { client }: Pick<ClusterConnection, 'client'>,
   name: string,
@@ -31,29 +34,29 @@ export async function warnBeforeDrain(
     if (!isKubeError(error)) throw error;
     return '';
   }
-  const own = directors.find(({ metadata }) => metadata.name === name);
-  if (own === undefined) return '';
-  const others = directors.filter((one) => one !== own && canServe(one));
+  const director = directors.find(({ metadata }) => metadata.name === name);
+  if (director === undefined) return '';
+  const others = directors.filter((other) => other !== director && canServe(other));
   if (others.length === 0) return noSuccessorWarning;
-  const lostHere = listUnserved(own);
-  const [ownExcluded = [], first = [], ...rest] = [own, ...others].map(listExcluded);
-  const orphans = first
+  const alreadyUnserved = listUnserved(director);
+  const [ownExcluded = [], first = [], ...rest] = [director, ...others].map(listExcluded);
+  const excludedWarnings = first
     .filter((ip) => !ownExcluded.includes(ip) && rest.every((list) => list.includes(ip)))
     .map(
       (ip) => `Warning: allowedNodes lets no other working director take ${ip}, so its clients will fail.\n`,
     );
   const unserved = others.flatMap((other) =>
     [...listUnserved(other)]
-      .filter(([object]) => !lostHere.has(object))
+      .filter(([object]) => !alreadyUnserved.has(object))
       .map(
         ([object, reason]) =>
           `Warning: Director ${other.metadata.name} cannot serve ${object} (${reason}), so its clients may fail.\n`,
       ),
   );
-  const lines = [...orphans, ...unserved];
+  const lines = [...excludedWarnings, ...unserved];
   return (
-    lines.slice(0, mostNamed).join('') +
-    (lines.length > mostNamed ? '"lvs-operator status" lists more.\n' : '')
+    lines.slice(0, maxWarnings).join('') +
+    (lines.length > maxWarnings ? '"lvs-operator status" lists more.\n' : '')
   );
 }
 
@@ -62,8 +65,11 @@ export async function noteNodeAddresses({ client }: ClusterConnection, name: str
   const pools = (await client.listPage(addressPoolType, {}, {})).items as readonly KubeObject[];
   const listed = listNodeAddresses(pools.map((pool) => parserOf('AddressPool')(pool)));
   const { addresses } = parseNode(await client.get(nodeType, { name }, {}));
-  const own = addresses.filter((ip) => listed.includes(ip)).join(' and ');
-  return own && `That applies to VIPs only: it keeps serving its node's own address ${own}.\n`;
+  const servedAddresses = addresses.filter((ip) => listed.includes(ip)).join(' and ');
+  return (
+    servedAddresses &&
+    `That applies to VIPs only: it keeps serving its node's own address ${servedAddresses}.\n`
+  );
 }
 
 /** The objects that a director rejects or has no working server for, with the reasons. */
@@ -84,6 +90,7 @@ function canServe({ spec, status }: KubeObject): boolean {
   const { maintenance } = (spec ?? {}) as { readonly maintenance?: { readonly drain?: boolean } };
   const { conditions } = readDirectorStatus({ status: status as Readonly<Record<string, unknown>> });
   return (
-    maintenance?.drain !== true && conditions.some((one) => one.type === 'Ready' && one.status === 'True')
+    maintenance?.drain !== true &&
+    conditions.some((condition) => condition.type === 'Ready' && condition.status === 'True')
   );
 }

@@ -2,25 +2,29 @@ import { adviseOnSharedServers, formatObjectRef, type NatEntry } from '#api';
 import type { Overview, OverviewSource, ReportedProblem, ServiceOverview } from '#overview';
 
 /** Above this number, reading the servers of all services would slow the command down. */
-const mostServices = 200;
+const maxServices = 200;
 
-/** Finds other ports and VIPs that lead to the same NAT server. Directors do not look for them, because they are common. */
+/**
+ * Warns if other ports or VIPs lead to the same NAT server as this service. Directors do not report that, because it is
+ * common.
+ */
 export async function adviseOnService(
   service: ServiceOverview,
   { services }: Overview,
   source: OverviewSource,
 ): Promise<readonly ReportedProblem[]> {
-  const own = listEntries(service);
-  if (own.length === 0) return [];
+  const ownEntries = listEntries(service);
+  if (ownEntries.length === 0) return [];
   const { object } = service;
-  const isOther = (one: ServiceOverview): boolean => formatObjectRef(one.object) !== formatObjectRef(object);
+  const isOther = (candidate: ServiceOverview): boolean =>
+    formatObjectRef(candidate.object) !== formatObjectRef(object);
   const query = { namespace: object.namespace, detail: 'RealServers' } as const;
-  const all =
-    services.some(isOther) && services.length <= mostServices
+  const namespaceOverview =
+    services.some(isOther) && services.length <= maxServices
       ? await source.read(query).catch(() => undefined)
       : undefined;
-  const others = all?.services.filter(isOther).flatMap(listEntries) ?? [];
-  return adviseOnSharedServers([...own, ...others])
+  const others = namespaceOverview?.services.filter(isOther).flatMap(listEntries) ?? [];
+  return adviseOnSharedServers([...ownEntries, ...others])
     .filter(({ owner }) => owner === object)
     .map(({ reason, message }) => ({ severity: 'warning', reason, message, object, service: object }));
 }

@@ -11,13 +11,14 @@ import {
   type ServiceOverview,
   type PoolOverview,
 } from '#overview';
-import type { Subject } from '../flags/subject.ts';
+import type { CommandSubject } from '../flags/subject.ts';
 
-export function isRoute({ kind }: Pick<Subject, 'kind'>): boolean {
+export function isRoute({ kind }: Pick<CommandSubject, 'kind'>): boolean {
   return isRouteKind(kind);
 }
 
-export type Found =
+/** The object that the user has named for `inspect`, with the part of the overview that concerns it. */
+export type FoundSubject =
   | { readonly pool: PoolOverview; readonly overview: Overview }
   | { readonly route: RouteOverview; readonly overview: Overview }
   | { readonly listenerSet: ListenerSetOverview; readonly overview: Overview }
@@ -25,11 +26,18 @@ export type Found =
   | { readonly director: DirectorOverview; readonly overview: Overview };
 
 /** Finds the subject, and narrows the overview to what concerns it. */
-export function findSubject(overview: Overview, { kind, namespace, name }: Subject): Found | undefined {
+export function findSubject(
+  overview: Overview,
+  { kind, namespace, name }: CommandSubject,
+): FoundSubject | undefined {
   if (kind === 'Director') {
-    const [director, other] = overview.directors.filter((one) => name === undefined || one.name === name);
-    const isClear = other === undefined || overview.source.kind === 'Host';
-    return director && isClear ? { director, overview: narrowToDirector(overview, director) } : undefined;
+    const [director, other] = overview.directors.filter(
+      (candidate) => name === undefined || candidate.name === name,
+    );
+    const isUnambiguous = other === undefined || overview.source.kind === 'Host';
+    return director && isUnambiguous
+      ? { director, overview: narrowToDirector(overview, director) }
+      : undefined;
   }
   if (kind === 'AddressPool') return findPool(overview, name);
   if (namespace === undefined || name === undefined) return undefined;
@@ -40,47 +48,53 @@ export function findSubject(overview: Overview, { kind, namespace, name }: Subje
   return service && { service, overview: narrowToService(overview, service) };
 }
 
-function findPool(overview: Overview, name: string | undefined): Found | undefined {
-  const pool = overview.pools.find((one) => one.name === name);
+function findPool(overview: Overview, name: string | undefined): FoundSubject | undefined {
+  const pool = overview.pools.find((candidate) => candidate.name === name);
   if (pool === undefined) return undefined;
-  const isIt = ({ object }: Pick<ReportedProblem, 'object'>): boolean =>
+  const isOfPool = ({ object }: Pick<ReportedProblem, 'object'>): boolean =>
     object?.kind === 'AddressPool' && object.name === name;
   return {
     pool,
     overview: {
       ...overview,
       pools: [pool],
-      services: overview.services.filter(({ addresses }) => addresses.some((one) => one.pool === name)),
-      problems: overview.problems.filter((one) => isIt(one) || one.reason === 'ControllerSilent'),
-      events: overview.events.filter(isIt),
+      services: overview.services.filter(({ addresses }) =>
+        addresses.some((address) => address.pool === name),
+      ),
+      problems: overview.problems.filter(
+        (problem) => isOfPool(problem) || problem.reason === 'ControllerSilent',
+      ),
+      events: overview.events.filter(isOfPool),
     },
   };
 }
 
-function findRoute(overview: Overview, ref: ObjectRef): Found | undefined {
-  const isIt = ({ object }: Pick<ReportedProblem, 'object'>): boolean =>
+function findRoute(overview: Overview, ref: ObjectRef): FoundSubject | undefined {
+  const isOfRoute = ({ object }: Pick<ReportedProblem, 'object'>): boolean =>
     object !== undefined && formatObjectRef(object) === formatObjectRef(ref);
-  const services = overview.services.filter(({ routes }) => routes?.some(isIt));
-  const listed = services[0]?.routes?.find(isIt);
-  const route = overview.routes?.find(isIt) ?? (listed && describeHostRoute(listed, services));
+  const services = overview.services.filter(({ routes }) => routes?.some(isOfRoute));
+  const listed = services[0]?.routes?.find(isOfRoute);
+  const route = overview.routes?.find(isOfRoute) ?? (listed && describeHostRoute(listed, services));
   if (route === undefined) return undefined;
   const narrowed = services.map((service) => narrowToService(overview, service));
   const isOfOtherRoute = ({ object }: ReportedProblem): boolean => object !== undefined && isRoute(object);
-  const around = narrowed.flatMap(({ problems }) => problems).filter((one) => !isOfOtherRoute(one));
+  const serviceProblems = narrowed
+    .flatMap(({ problems }) => problems)
+    .filter((problem) => !isOfOtherRoute(problem));
   return {
     route,
     overview: {
       ...overview,
       routes: [route],
       services,
-      problems: [...new Set([...overview.problems.filter(isIt), ...around])],
+      problems: [...new Set([...overview.problems.filter(isOfRoute), ...serviceProblems])],
       pools: [],
-      events: overview.events.filter(isIt),
+      events: overview.events.filter(isOfRoute),
     },
   };
 }
 
-function findListenerSet(overview: Overview, ref: ObjectRef): Found | undefined {
+function findListenerSet(overview: Overview, ref: ObjectRef): FoundSubject | undefined {
   const listenerSet = overview.listenerSets?.find(
     ({ object }) => formatObjectRef(object) === formatObjectRef(ref),
   );
@@ -97,14 +111,19 @@ function findListenerSet(overview: Overview, ref: ObjectRef): Found | undefined 
       ...overview,
       listenerSets: [listenerSet],
       services: overview.services.filter(isRelated),
-      problems: overview.problems.filter((one) => isRelated(one) || one.reason === 'ControllerSilent'),
+      problems: overview.problems.filter(
+        (problem) => isRelated(problem) || problem.reason === 'ControllerSilent',
+      ),
       pools: [],
       events: [],
     },
   };
 }
 
-/** From files, a route has no status. It fares like its VirtualServices and the servers of its backends. */
+/**
+ * On a standalone host, a route has no status. Its state is derived from its VirtualServices and from the servers of
+ * its backends.
+ */
 function describeHostRoute(route: RouteOverview, services: readonly ServiceOverview[]): RouteOverview {
   const parents = services.map(({ object, state, reason, message }) => ({ object, state, reason, message }));
   const servers = services
@@ -131,7 +150,8 @@ function narrowToService(overview: Overview, service: ServiceOverview): Overview
     [item.service, item.object].some((ref) => ref !== undefined && formatObjectRef(ref) === key);
   const pools = new Set(service.addresses.map(({ pool }) => pool));
   const file = service.location?.replace(/(:\d+)+$/, ':');
-  // Trouble that no service owns may be the cause. It is left out only if this service is well and is not named.
+  // A problem that belongs to no service may still be the cause. It is left out only if this service is Ready, and the
+  // problem concerns neither a director, the whole system, the service's L7 switch nor its file.
   const mayConcern = ({ service: owner, object, location }: ReportedProblem): boolean =>
     owner === undefined &&
     (service.state !== 'Ready' ||
@@ -145,7 +165,7 @@ function narrowToService(overview: Overview, service: ServiceOverview): Overview
     services: [service],
     problems: [
       ...overview.problems.filter(isOwn),
-      ...overview.problems.filter((one) => !isOwn(one) && mayConcern(one)),
+      ...overview.problems.filter((problem) => !isOwn(problem) && mayConcern(problem)),
     ],
     pools: overview.pools.filter(({ name }) => pools.has(name)),
     events: overview.events.filter(isOwn),
@@ -159,7 +179,7 @@ function narrowToDirector(overview: Overview, director: DirectorOverview): Overv
     ...overview,
     directors: [director],
     pools: [],
-    services: overview.services.filter(({ directors }) => directors.some((one) => one.name === name)),
+    services: overview.services.filter(({ directors }) => directors.some((entry) => entry.name === name)),
     problems: [
       ...overview.problems.filter(({ object }) => isItself(object)),
       ...overview.problems.filter(({ object, directors }) => !isItself(object) && directors?.includes(name)),
@@ -182,7 +202,7 @@ function listSimilar(overview: Overview, kind: string): readonly ObjectRef[] {
 }
 
 /** Says that the subject was not found, and names what the user may have meant. */
-export function describeMissing(overview: Overview, { kind, namespace, name }: Subject): string {
+export function describeMissing(overview: Overview, { kind, namespace, name }: CommandSubject): string {
   const known = listSimilar(overview, kind);
   const list = (refs: readonly ObjectRef[]): string =>
     refs
@@ -203,9 +223,10 @@ export function describeMissing(overview: Overview, { kind, namespace, name }: S
   const type = kind === 'Service' && overview.source.kind === 'Cluster' ? ' of type LoadBalancer' : '';
   const missing = `${kind} "${name}"${type} was not found${namespace === undefined ? '' : ` in the namespace ${namespace}`}.`;
   const names = known.map((ref) => ref.name);
-  const nearest = nearestWord(name, names) ?? names.find((one) => one.startsWith(name));
-  const meant = known.filter((ref) => ref.name === nearest);
-  const near = meant.filter((ref) => ref.namespace === namespace);
-  if (meant.length > 0) return `${missing} Did you mean ${list(near.length > 0 ? near : meant)}?`;
+  const nearest = nearestWord(name, names) ?? names.find((candidate) => candidate.startsWith(name));
+  const suggestions = known.filter((ref) => ref.name === nearest);
+  const inSameNamespace = suggestions.filter((ref) => ref.namespace === namespace);
+  if (suggestions.length > 0)
+    return `${missing} Did you mean ${list(inSameNamespace.length > 0 ? inSameNamespace : suggestions)}?`;
   return known.length === 0 ? missing : `${missing} These exist: ${list(known)}.`;
 }

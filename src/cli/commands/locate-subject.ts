@@ -1,67 +1,71 @@
-/** Completes the object that a user has named for `inspect`. */
+/** Finds the namespace and kind of the object that a user has named for `inspect`. */
 import { nearestWord } from '#api';
 import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '#overview';
 import { UsageError, type CommandIo } from '../command.ts';
 import { inNamespace } from '../flags/find-namespace.ts';
-import { kindWords, type Subject } from '../flags/subject.ts';
+import { kindWords, type CommandSubject } from '../flags/subject.ts';
 import type { OpenedSource } from '../overview/open-source.ts';
 import { findSubject, listAttached } from './inspect-subject.ts';
 
 /** Stands for a Service, Gateway or VirtualService in a name without a kind. */
 export const anyService = 'service';
-/** These are shown in the service that they serve. */
-const parts: ReadonlySet<string> = new Set(['RealServer', 'Pod', 'Server']);
+/** An object of these kinds is shown in the service that it serves. */
+const serverKinds: ReadonlySet<string> = new Set(['RealServer', 'Pod', 'Server']);
 
 /** @returns the subject with its namespace, also if it does not exist. @throws UsageError if it is ambiguous */
-export async function locate(subject: Subject, target: OpenedSource, io: CommandIo): Promise<Subject> {
+export async function locateSubject(
+  subject: CommandSubject,
+  target: OpenedSource,
+  io: CommandIo,
+): Promise<CommandSubject> {
   const { kind, name = '' } = subject;
   if (kind === 'Director' || kind === 'AddressPool') return subject;
-  const search = async (namespace: string | undefined): Promise<Subject | undefined> => {
+  const search = async (namespace: string | undefined): Promise<CommandSubject | undefined> => {
     const overview = await target.source.read({
       namespace,
-      // The status file of a host has only the first services.
-      detail: parts.has(kind) ? 'RealServers' : target.kind === 'host' ? 'Services' : 'Statuses',
+      // The status file of a host lists only its first services, so a host is asked for more than the statuses.
+      detail: serverKinds.has(kind) ? 'RealServers' : target.kind === 'host' ? 'Services' : 'Statuses',
       ...(isAttachedKind(kind) && { focus: { kind, name, ...(namespace && { namespace }) } }),
     });
     return chooseOne(listMatches(overview, { ...subject, namespace }));
   };
   const given = { ...subject, namespace: subject.namespace ?? target.namespace ?? 'default' };
   if (target.isAllNamespaces && subject.namespace === undefined) return (await search(undefined)) ?? given;
-  if (kind !== anyService && !parts.has(kind) && target.isOfContext !== true) return given;
+  if (kind !== anyService && !serverKinds.has(kind) && target.isContextNamespace !== true) return given;
   const found = await inNamespace(subject, { target, io }, search);
   if (found === undefined && kind === anyService) rejectMisspeltKind(subject);
   return found ?? given;
 }
 
-function listMatches(overview: Overview, subject: Subject): readonly Subject[] {
+function listMatches(overview: Overview, subject: CommandSubject): readonly CommandSubject[] {
   const { kind, namespace, name } = subject;
   const { services, problems } = overview;
-  const isIt = (row: Partial<RealServerOverview>): boolean => {
+  const isSubject = (row: Partial<RealServerOverview>): boolean => {
     const { address = '', podName, object } = row;
     if (kind === 'Server') return address === name || ipOf({ address }) === name;
     return kind === 'Pod' ? podName === name : object?.kind === kind && object.name === name;
   };
-  if (kind === anyService || parts.has(kind)) {
+  if (kind === anyService || serverKinds.has(kind)) {
     const owners = [
       ...services
         .filter(({ object, virtualServices, realServers }) =>
           kind === anyService
             ? [object.name, ...virtualServices].includes(name ?? '')
-            : realServers?.some(isIt),
+            : realServers?.some(isSubject),
         )
         .map(({ object }) => object),
       // A RealServer without endpoints has no rows, and one without a service stands for itself.
-      ...problems.flatMap(({ object, service }) => (isIt({ object }) ? (service ?? object ?? []) : [])),
+      ...problems.flatMap(({ object, service }) => (isSubject({ object }) ? (service ?? object ?? []) : [])),
     ];
     return owners.map((owner) => ({ namespace, ...owner }));
   }
   const objects = [...services.map(({ object }) => object), ...listAttached(overview)];
-  return (namespace === undefined ? [...new Set(objects.map((one) => one.namespace))] : [namespace])
-    .map((one) => ({ ...subject, namespace: one }))
-    .filter((one) => findSubject(overview, one) !== undefined);
+  return (namespace === undefined ? [...new Set(objects.map((object) => object.namespace))] : [namespace])
+    .map((objectNamespace) => ({ ...subject, namespace: objectNamespace }))
+    .filter((candidate) => findSubject(overview, candidate) !== undefined);
 }
 
-function chooseOne(matches: readonly Subject[]): Subject | undefined {
+function chooseOne(matches: readonly CommandSubject[]): CommandSubject | undefined {
   const namespaces = [...new Set(matches.map(({ namespace }) => namespace))];
   if (namespaces.length > 1)
     throw new UsageError(`it exists in several namespaces; choose one with -n: ${namespaces.join(', ')}`);
@@ -70,8 +74,11 @@ function chooseOne(matches: readonly Subject[]): Subject | undefined {
   return matches[0];
 }
 
-/** `gatway/web` was read as a namespace and a name, and `gateway` as a name. */
-function rejectMisspeltKind({ namespace, name = '' }: Subject): void {
+/**
+ * Throws for a name that is probably a mistyped or lone kind: `gatway/web` was parsed as a namespace and a name, and
+ * `gateway` as a name.
+ */
+function rejectMisspeltKind({ namespace, name = '' }: CommandSubject): void {
   const words = Object.values(kindWords).flat();
   if (namespace === undefined && words.includes(name))
     throw new UsageError(`the name of the ${name} is missing`);

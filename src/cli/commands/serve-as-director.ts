@@ -12,24 +12,27 @@ import { requireString, type CommandInput, type CommandIo } from '../command.ts'
 import type { ObjectSource } from '../flags/object-source.ts';
 import { withYamlParser } from '../flags/cluster-flags.ts';
 import { directorPort, readListen } from '../flags/listen-flag.ts';
-import { answerDrainRequest } from '../process/drain-requests.ts';
+import { handleDrainRequest } from '../process/drain-requests.ts';
 import { openLog } from '../process/logger.ts';
 import { openLogLevelSwitch } from '../process/log-level-switch.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
-import { takeServiceManager } from '../process/service-manager.ts';
+import { prepareSystemdNotify } from '../process/service-manager.ts';
 import { deliverStopHooks } from '../process/stop-hook-process.ts';
 import { sizeHeapFor } from '../process/v8-flags.ts';
 import { readProtectedConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
-import { answerStatsQuestion } from './stats-question.ts';
-import { answerAsDirector } from './weights-question.ts';
+import { handleStatsQuery } from './stats-query.ts';
+import { handleDirectorWeightsQuery } from './weights-query.ts';
 
-/** The delay before memory is returned. By then the first reconcile's state is on disk, and less memory is needed. */
+/**
+ * The delay before freed memory is returned to the system. By then the first reconcile's state is on disk, and less
+ * memory is needed.
+ */
 const startupMs = 10_000;
 
 /** What the command has done before this code was loaded. */
-export interface BegunDirector {
+export interface DirectorStartup {
   readonly objectSource: ObjectSource;
   readonly origin: string;
   readonly restored: RestoredTable;
@@ -41,11 +44,11 @@ export interface BegunDirector {
 export async function serveAsDirector(
   input: CommandInput,
   io: CommandIo,
-  { objectSource, origin, restored, stopped }: BegunDirector,
+  { objectSource, origin, restored, stopped }: DirectorStartup,
 ): Promise<number> {
   const log = openLog(input, io);
   const { logger } = log;
-  const reportReady = takeServiceManager(logger);
+  const reportReady = prepareSystemdNotify(logger);
   const listen = readListen(
     input,
     objectSource.kind === 'manifests' ? `127.0.0.1:${directorPort}` : `:${directorPort}`,
@@ -77,9 +80,9 @@ export async function serveAsDirector(
     log,
     systemTimers,
     (line) =>
-      answerDrainRequest(line, running) ??
-      answerAsDirector(line, running) ??
-      answerStatsQuestion(line, running),
+      handleDrainRequest(line, running) ??
+      handleDirectorWeightsQuery(line, running) ??
+      handleStatsQuery(line, running),
   );
   const director =
     objectSource.kind === 'manifests'
@@ -88,7 +91,8 @@ export async function serveAsDirector(
   running = director;
   // Flush now instead of at exit, because a power cut would skip that.
   flushCompileCache();
-  // Only now, because the compiled code of Node.js and of the cache is for the default flags.
+  // The heap flags change only now, because the code caches of Node.js and of our own modules are valid only for V8's
+  // default flags.
   sizeHeapFor('director');
   const cancelReturn = systemTimers.after(startupMs, returnFreedMemory);
   process.on('SIGHUP', () => director.reload());

@@ -9,7 +9,7 @@ import { UsageError, type CommandIo } from '../command.ts';
 import type { HostTarget } from '../flags/view-flags.ts';
 import { describeAge, formatHostDetails } from '../format/format-host-details.ts';
 import { formatStatus } from '../format/format-status.ts';
-import { formatSwitchStatus, isSwitchWell } from '../format/format-switch-status.ts';
+import { formatSwitchStatus, isSwitchHealthy } from '../format/format-switch-status.ts';
 import { openHostSource } from '../overview/host-source.ts';
 import { ageOfStatus, isRunning } from '../overview/status-age.ts';
 import { systemClock } from '../system-clock.ts';
@@ -28,48 +28,56 @@ export async function showHost(
 ): Promise<number> {
   if (namespace !== undefined) throw new UsageError('the status of a host has all namespaces; omit -n');
   const path = join(stateDirectory, 'status.json');
-  const { value: stored, problem: switchProblem } = readReport(stateDirectory);
+  const { value: storedReport, problem: switchProblem } = readReport(stateDirectory);
   const { value: status, text = '', problem } = readStoredFile(path, statusFormat, { keepAside: false });
-  const problems = [problem, switchProblem].filter((one) => one !== undefined);
-  if (status === undefined && stored === undefined && problems.length === 0)
+  const problems = [problem, switchProblem].filter((text) => text !== undefined);
+  if (status === undefined && storedReport === undefined && problems.length === 0)
     problems.push(
       `${path} cannot be read (ENOENT). Is a director or L7 switch running with this --state-dir? ` +
         'A controller has no status file: for a cluster, omit --state-dir.',
     );
-  for (const one of problems) io.err(`lvs-operator status: ${one}\n`);
+  for (const message of problems) io.err(`lvs-operator status: ${message}\n`);
   const nowMs = systemClock.wallMs();
-  const report = stored && confirmServing(stored);
-  const isLiving = report !== undefined && isRunning(report.pid);
-  const isSwitchFine = report === undefined || isSwitchWell(report, isLiving, nowMs);
+  const switchReport = storedReport && confirmServing(storedReport);
+  const isSwitchRunning = switchReport !== undefined && isRunning(switchReport.pid);
+  const isSwitchOk = switchReport === undefined || isSwitchHealthy(switchReport, isSwitchRunning, nowMs);
   const readOverview = (): Promise<Overview> =>
-    // Only with its real servers does the L7 switch tell which of them fail.
-    openHostSource({ stateDirectory }).read({ detail: report === undefined ? 'Services' : 'RealServers' });
+    // The L7 switch reports which of its servers fail only if real servers are asked for.
+    openHostSource({ stateDirectory }).read({
+      detail: switchReport === undefined ? 'Services' : 'RealServers',
+    });
   const printOverview = (overview: Overview): void =>
     io.out(`${formatPrintableJson({ ...overview, schemaVersion: json }, 2)}\n`);
   if (status === undefined) {
-    if (report === undefined) return 1;
-    if (json === undefined) io.out(formatSwitchStatus(report, isLiving, nowMs));
+    if (switchReport === undefined) return 1;
+    if (json === undefined) io.out(formatSwitchStatus(switchReport, isSwitchRunning, nowMs));
     else if (json === 2) printOverview(await readOverview());
-    else if (problem === undefined) io.out(`${JSON.stringify(report, undefined, 2)}\n`);
-    return problem === undefined && isSwitchFine ? 0 : 1;
+    else if (problem === undefined) io.out(`${JSON.stringify(switchReport, undefined, 2)}\n`);
+    return problem === undefined && isSwitchOk ? 0 : 1;
   }
   const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
   const age = ageOfStatus(status, nowMs - writtenMs, stateDirectory);
-  // Scripts poll the status file, and need not wait for a director unless the file leaves something out.
-  const isWhole = report === undefined && status.virtualServices.length >= status.counts.virtualServices;
-  const overview = json === 1 && isWhole ? undefined : await readOverview();
+  // Scripts poll this command for the status file. They need not wait for the director's response unless the file
+  // leaves something out.
+  const isFileComplete =
+    switchReport === undefined && status.virtualServices.length >= status.counts.virtualServices;
+  const overview = json === 1 && isFileComplete ? undefined : await readOverview();
   if (json === 1 || overview === undefined) {
     io.out(text);
     if (age.kind !== 'current') io.err(`lvs-operator status: ${describeAge(status, age)}\n`);
   } else if (json === 2) printOverview(overview);
   else {
     // The overview has the problems of the L7 switch.
-    const ofSwitch = report && formatSwitchStatus({ ...report, problems: [] }, isLiving, nowMs).trimEnd();
+    const switchText =
+      switchReport && formatSwitchStatus({ ...switchReport, problems: [] }, isSwitchRunning, nowMs).trimEnd();
     io.out(
-      formatStatus(overview, isWide, [...formatHostDetails(status, { age, nowMs, isWide }), ofSwitch ?? '']),
+      formatStatus(overview, isWide, [
+        ...formatHostDetails(status, { age, nowMs, isWide }),
+        switchText ?? '',
+      ]),
     );
   }
-  return age.kind === 'current' && isSwitchFine && isServing(status, overview) ? 0 : 1;
+  return age.kind === 'current' && isSwitchOk && isServing(status, overview) ? 0 : 1;
 }
 
 function isServing({ conditions, virtualServices }: DirectorStatus, overview: Overview | undefined): boolean {

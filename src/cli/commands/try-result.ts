@@ -1,4 +1,4 @@
-/** `import` and `init` try on this host what they write. */
+/** `import` and `init` check whether this host could serve the manifests that they write. */
 import { existsSync } from 'node:fs';
 import { type } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -24,7 +24,8 @@ function withRuntime(configuration: DirectorConfiguration): TrialOptions {
 }
 
 /**
- * Returns a difference for each obstacle, if this host is one of the directors or serves the source.
+ * Returns a note for each problem that would keep this host from serving the result, if it is one of the directors or
+ * serves the source.
  * @param folder where director.yaml will be
  */
 export async function tryImport(
@@ -34,14 +35,18 @@ export async function tryImport(
   const settings = objects.find(({ manifest }) => manifest.kind === 'DirectorConfiguration');
   const parsed = settings && parseDirectorConfiguration(withoutUndefined(settings.manifest));
   const configuration = parsed?.ok === true ? parsed.value : defaultDirectorConfiguration();
-  const own = listHostAddresses();
-  // A container that only converts files may have the same private address as a director.
+  const hostAddresses = listHostAddresses();
+  // A container that only converts files may have the same private address as a director. It is recognised by not
+  // seeing the kernel's modules.
   const isDirector =
-    configuration.failover?.directors?.some((ip) => own.includes(ip)) === true &&
+    configuration.failover?.directors?.some((ip) => hostAddresses.includes(ip)) === true &&
     findModule('ip_vs') !== 'unknown';
   const [first] = objects;
   if (first === undefined || !(isDirector || isServedHere === true)) return [];
-  const manifests = formatImport({ objects: objects.filter((one) => one !== settings), notes: [] }, 'files');
+  const manifests = formatImport(
+    { objects: objects.filter((object) => object !== settings), notes: [] },
+    'files',
+  );
   const notes = (await tryStart(manifests, withRuntime(configuration))).map(({ object = '', message }) => {
     const [kind, name] = object.split(/ (?:.*\/)?/);
     const { at } =
@@ -50,7 +55,7 @@ export async function tryImport(
   });
   const exposure =
     configuration.scripts && folder !== undefined
-      ? findUntrustedWriteAccess(findExisting(resolve(folder)))
+      ? findUntrustedWriteAccess(findExistingAncestor(resolve(folder)))
       : undefined;
   if (exposure === undefined) return notes;
   return [
@@ -59,8 +64,8 @@ export async function tryImport(
   ];
 }
 
-function findExisting(path: string): string {
-  return existsSync(path) ? path : findExisting(dirname(path));
+function findExistingAncestor(path: string): string {
+  return existsSync(path) ? path : findExistingAncestor(dirname(path));
 }
 
 export interface WrittenService {
@@ -81,7 +86,7 @@ export async function tryFirstService({
   if (type() !== 'Linux') return [];
   const { vip, servers } = service;
   const options = withRuntime(configuration);
-  const obstacles = await tryStart(readText(file) ?? '', options);
+  const blockers = await tryStart(readText(file) ?? '', options);
   const check = groupResources(readManifestPaths([file]).objects.values()).virtualServices[0]?.spec
     .healthCheck;
   const failures = await Promise.all(
@@ -92,10 +97,10 @@ export async function tryFirstService({
         : `${server.ip} fails the health check on port ${server.port}: ${why}. It gets clients once it passes.`;
     }),
   );
-  // `tryStart` has reported a network that cannot be read.
+  // An error is ignored here, because `tryStart` has already reported a network that cannot be read.
   const holder = isVipKnown ? undefined : await findVipHolder(vip.ip, options).catch(ignoreLvsError);
   return [
-    ...obstacles.map(({ message }) => message),
+    ...blockers.map(({ message }) => message),
     ...(holder === undefined
       ? []
       : [`The host ${holder} has ${vip.ip}. Unless that is the other director, choose an unused VIP.`]),

@@ -4,7 +4,7 @@ import { parserOf, realServerType, virtualServiceType } from '#cluster';
 import { isKubeError, leaseType, type KubeClient, type KubeObject } from '#kube';
 import { findControllerNamespace } from '#cluster-overview';
 import { virtualServiceNameOf } from '#controller';
-import type { Subject } from '../flags/subject.ts';
+import type { CommandSubject } from '../flags/subject.ts';
 
 /** A VirtualService and its RealServers. */
 export interface WeightsSubject {
@@ -13,7 +13,10 @@ export interface WeightsSubject {
 }
 
 /** @throws LvsError when the VirtualService does not exist or may not be read. */
-export async function readWeightsSubject(client: KubeClient, subject: Subject): Promise<WeightsSubject> {
+export async function readWeightsSubject(
+  client: KubeClient,
+  subject: CommandSubject,
+): Promise<WeightsSubject> {
   const { namespace } = subject;
   const name = await findVirtualService(client, subject);
   const virtualService = parserOf('VirtualService')(
@@ -35,7 +38,7 @@ export async function readWeightsSubject(client: KubeClient, subject: Subject): 
 
 async function findVirtualService(
   client: KubeClient,
-  { kind, namespace, name = '' }: Subject,
+  { kind, namespace, name = '' }: CommandSubject,
 ): Promise<string> {
   if (kind === 'Gateway') return virtualServiceNameOf({ name });
   if (kind !== 'RealServer') return name;
@@ -52,7 +55,7 @@ function tryParse<T>(parse: (object: KubeObject) => T, object: KubeObject): T | 
   }
 }
 
-export const usualNamespace = 'lvs-system';
+export const defaultControllerNamespace = 'lvs-system';
 
 export interface LeaderPod {
   readonly namespace: string;
@@ -62,10 +65,11 @@ export interface LeaderPod {
 /** The pod of the controller that leads, or a sentence that says why it is not known. */
 export type Leader = LeaderPod | { readonly why: string };
 
-/** Finds the leader's pod from the Lease, where the holder is the pod name followed by a process id. */
-export async function findLeader(client: KubeClient, named: ObjectName): Promise<Leader> {
-  const namespace = named.namespace ?? (await findControllerNamespace(client)).namespace ?? usualNamespace;
-  const lease = { ...named, namespace };
+/** Finds the leader's pod from the Lease, whose holder is the pod name followed by `_` and a random ID. */
+export async function findLeader(client: KubeClient, leaseName: ObjectName): Promise<Leader> {
+  const namespace =
+    leaseName.namespace ?? (await findControllerNamespace(client)).namespace ?? defaultControllerNamespace;
+  const lease = { ...leaseName, namespace };
   const where = objectKey(lease);
   try {
     const { spec } = await client.get(leaseType, lease);

@@ -33,11 +33,7 @@ export function isClusterNamed({ strings }: CommandInput, { isPlugin = false }: 
  * @param withoutCluster what to do on a host that has no cluster
  * @throws LvsError LVS_KUBE_CONFIG without credentials.
  */
-export function connectAsPerson(
-  input: CommandInput,
-  io: CommandIo,
-  withoutCluster: string,
-): ClusterConnection {
+export function connectAsUser(input: CommandInput, io: CommandIo, withoutCluster: string): ClusterConnection {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = io.env;
   return connectCluster({
     kubeconfig: findKubeconfig(input, io),
@@ -59,7 +55,10 @@ export function findKubeconfig({ strings }: CommandInput, io: CommandIo): Kubeco
   return { file, laterFiles, ...(context !== '' && { context }), user, parseYaml };
 }
 
-/** `readObjectSource` cannot add it, because a director calls that before any package is loaded. */
+/**
+ * Adds the YAML parser for the kubeconfig. `readObjectSource` cannot, because a director calls it before any package is
+ * loaded.
+ */
 export function withYamlParser(source: ClusterSource): ClusterSource {
   const { kubeconfig } = source.credentials;
   return kubeconfig === undefined
@@ -72,8 +71,8 @@ export function parseYaml(text: string): unknown {
   return parsed.ok ? parsed.documents[0]?.value : undefined;
 }
 
-function defaultFiles({ KUBECONFIG: named = '', HOME: home = '' }: CommandIo['env']): readonly string[] {
-  const files = named.split(path.delimiter).filter((file) => file !== '');
+function defaultFiles({ KUBECONFIG: fileList = '', HOME: home = '' }: CommandIo['env']): readonly string[] {
+  const files = fileList.split(path.delimiter).filter((file) => file !== '');
   if (files.length === 0) return [path.join(home, '.kube', 'config')].filter((file) => existsSync(file));
   // kubectl skips missing and empty files. If none is left, the error names the first.
   const usable = files.filter((file) => existsSync(file) && statSync(file).size > 0);

@@ -1,24 +1,28 @@
 import { isLvsError } from '#base';
 import { isKubeError } from '#kube';
 import type { CommandIo } from '../command.ts';
-import type { Subject } from './subject.ts';
+import type { CommandSubject } from './subject.ts';
 import type { ViewTarget } from './view-flags.ts';
 
 /**
- * Applies a function in the namespace that a command line means: that in the object's name, of -n, or of the context.
- * If the context's has no such object, that of `default` is used with a warning, because scripts rely on it.
+ * Calls a function with the namespace that a command line means: the one in the object's name, else that of -n, else
+ * that of the kubeconfig context. If the context's namespace has no such object, `default` is tried with a warning,
+ * because scripts rely on that.
  * @param attempt throws LVS_KUBE_NOT_FOUND or returns undefined, without any effect, if the object is not there
  */
 export async function inNamespace<T>(
-  subject: Subject,
+  subject: CommandSubject,
   {
     target,
     io,
-  }: { readonly target: Pick<ViewTarget, 'namespace' | 'isOfContext'>; readonly io: Pick<CommandIo, 'err'> },
+  }: {
+    readonly target: Pick<ViewTarget, 'namespace' | 'isContextNamespace'>;
+    readonly io: Pick<CommandIo, 'err'>;
+  },
   attempt: (namespace: string) => Promise<T>,
 ): Promise<T> {
   const first = attempt(subject.namespace ?? target.namespace ?? 'default');
-  if (subject.namespace !== undefined || target.isOfContext !== true) return first;
+  if (subject.namespace !== undefined || target.isContextNamespace !== true) return first;
   const isMissing = await first.then(
     (found) => found === undefined,
     (error: unknown) => isKubeError(error, 'LVS_KUBE_NOT_FOUND'),

@@ -2,7 +2,7 @@ import { compareIpAddresses, ipFamily, isInCidr, tryParseIpAddress, type Cidr, t
 import { endsOfSubnet } from '#plan';
 import { requireString, UsageError, type CommandInput, type Flag } from '../command.ts';
 
-interface Place {
+interface Endpoint {
   readonly ip: IpAddress;
   readonly port: number;
 }
@@ -10,11 +10,12 @@ interface Place {
 const firstMethods = ['SNAT', 'NAT', 'DR', 'TUN'] as const;
 export type FirstMethod = (typeof firstMethods)[number];
 
+/** The service that `lvs-operator init` writes. */
 export interface FirstService {
   readonly name: string;
-  readonly vip: Place;
+  readonly vip: Endpoint;
   readonly protocol: 'TCP' | 'UDP';
-  readonly servers: readonly Place[];
+  readonly servers: readonly Endpoint[];
   readonly method: FirstMethod;
   /** Undefined for a check that only connects. */
   readonly httpPath: string | undefined;
@@ -28,8 +29,11 @@ export interface OwnAddress {
   readonly subnet: Cidr;
 }
 
-export function findNeighbour(ip: IpAddress, own: readonly OwnAddress[]): OwnAddress | undefined {
-  return own.find(({ subnet }) => isInCidr(ip, subnet));
+export function findAddressInSubnet(
+  ip: IpAddress,
+  ownAddresses: readonly OwnAddress[],
+): OwnAddress | undefined {
+  return ownAddresses.find(({ subnet }) => isInCidr(ip, subnet));
 }
 
 export const firstServiceFlags: readonly Flag[] = [
@@ -64,31 +68,31 @@ export const firstServiceFlags: readonly Flag[] = [
 ];
 
 /** @throws UsageError for a service that could not work on a host with these addresses */
-export function readFirstService(input: CommandInput, own: readonly OwnAddress[]): FirstService {
+export function readFirstService(input: CommandInput, ownAddresses: readonly OwnAddress[]): FirstService {
   const [first, ...others] = input.positionals;
   if (first === undefined || others.length === 0)
     throw new UsageError('name a VIP and real servers, such as: 192.0.2.10:80 198.51.100.11 198.51.100.12');
-  const vip = readPlace(first);
-  const servers = others.map((text) => readPlace(text, vip.port));
+  const vip = readEndpoint(first);
+  const servers = others.map((text) => readEndpoint(text, vip.port));
   const name = requireString(input, 'name');
   if (!/^[a-z\d](?:[a-z\d-]{0,48}[a-z\d])?$/.test(name))
     throw new UsageError('--name must be at most 50 lower-case letters, digits and "-"');
-  const { method: asked = 'SNAT', 'check-path': httpPath, peer } = input.strings;
-  const method = firstMethods.find((known) => known === asked.toUpperCase());
+  const { method: methodName = 'SNAT', 'check-path': httpPath, peer } = input.strings;
+  const method = firstMethods.find((known) => known === methodName.toUpperCase());
   if (method === undefined)
-    throw new UsageError(`--method must be one of ${firstMethods.join(', ')}, not "${asked}"`);
+    throw new UsageError(`--method must be one of ${firstMethods.join(', ')}, not "${methodName}"`);
   const protocol = input.booleans['udp'] === true ? 'UDP' : 'TCP';
   if (protocol === 'UDP' && httpPath !== undefined)
     throw new UsageError('--check-path does not work with --udp');
-  const directors = peer === undefined ? [] : listDirectors(peer, own);
+  const directors = peer === undefined ? [] : listDirectors(peer, ownAddresses);
   const service = { name, vip, protocol, servers, method, httpPath, directors } as const;
-  const obstacle = findObstacle(service, own);
-  if (obstacle !== undefined) throw new UsageError(obstacle);
+  const problem = findAddressProblem(service, ownAddresses);
+  if (problem !== undefined) throw new UsageError(problem);
   return service;
 }
 
 /** Reads `192.0.2.1:80` or `[2001:db8::1]:80`, or a bare address if there is a default port. */
-function readPlace(text: string, defaultPort?: number): Place {
+function readEndpoint(text: string, defaultPort?: number): Endpoint {
   const [, bracketed, plain, digits] = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d{1,5}))?$/.exec(text) ?? [];
   const ip = tryParseIpAddress(bracketed ?? plain ?? text);
   if (ip === undefined)
@@ -102,28 +106,31 @@ function readPlace(text: string, defaultPort?: number): Place {
 }
 
 /** Sorted, so that both directors get the same file. */
-function listDirectors(text: string, own: readonly OwnAddress[]): readonly IpAddress[] {
+function listDirectors(text: string, ownAddresses: readonly OwnAddress[]): readonly IpAddress[] {
   const peer = tryParseIpAddress(text);
   if (peer === undefined) throw new UsageError(`--peer must be an address, not "${text}"`);
-  const neighbour = findNeighbour(peer, own);
-  if (neighbour === undefined || own.some(({ ip }) => ip === peer))
+  const ownAddress = findAddressInSubnet(peer, ownAddresses);
+  if (ownAddress === undefined || ownAddresses.some(({ ip }) => ip === peer))
     throw new UsageError(`--peer must be another host in a subnet of this one, and ${peer} is not`);
-  return [neighbour.ip, peer].toSorted(compareIpAddresses);
+  return [ownAddress.ip, peer].toSorted(compareIpAddresses);
 }
 
-function findObstacle(
+function findAddressProblem(
   { vip, servers, method, directors }: FirstService,
-  own: readonly OwnAddress[],
+  ownAddresses: readonly OwnAddress[],
 ): string | undefined {
-  if ([...own.map(({ ip }) => ip), ...directors].includes(vip.ip))
+  if ([...ownAddresses.map(({ ip }) => ip), ...directors].includes(vip.ip))
     return `${vip.ip} is the address of a director; the VIP must be an unused address, which the director adds`;
   const used = [vip, ...servers].map(({ ip }): string => ip).concat(directors);
-  const end = own.flatMap(({ subnet }) => endsOfSubnet(subnet)).find(([ip]) => used.includes(ip));
-  if (end !== undefined) return `${end.join(' ')}; choose an address that a host can have`;
+  const subnetBoundary = ownAddresses
+    .flatMap(({ subnet }) => endsOfSubnet(subnet))
+    .find(([ip]) => used.includes(ip));
+  if (subnetBoundary !== undefined)
+    return `${subnetBoundary.join(' ')}; choose an address that a host can have`;
   const other = servers.find(({ ip }) => ipFamily(ip) !== ipFamily(vip.ip));
   if (other !== undefined) return `${other.ip} must be an ${ipFamily(vip.ip)} address, as the VIP is`;
-  const far = servers.find(({ ip }) => findNeighbour(ip, own) === undefined);
-  if (method === 'DR' && far !== undefined)
-    return `DR needs the servers in a subnet of this host, and ${far.ip} is not; use --method TUN or SNAT`;
+  const offLink = servers.find(({ ip }) => findAddressInSubnet(ip, ownAddresses) === undefined);
+  if (method === 'DR' && offLink !== undefined)
+    return `DR needs the servers in a subnet of this host, and ${offLink.ip} is not; use --method TUN or SNAT`;
   return undefined;
 }

@@ -7,9 +7,9 @@ export const controllerPort = 9440;
 export const switchPort = 9442;
 
 /** @returns undefined for `off` @throws UsageError */
-export function readListen(input: CommandInput, standard: string): ListenAddress | undefined {
+export function readListen(input: CommandInput, defaultAddress: string): ListenAddress | undefined {
   try {
-    return parseListenAddress(input.strings['listen'] ?? standard);
+    return parseListenAddress(input.strings['listen'] ?? defaultAddress);
   } catch (error) {
     if (isLvsError(error)) throw new UsageError(`--listen: ${formatErrorForUser(error)}`);
     throw error;

@@ -1,4 +1,4 @@
-import { oneOf, UsageError, type CommandInput, type Flag } from '../command.ts';
+import { requireOneOf, UsageError, type CommandInput, type Flag } from '../command.ts';
 
 export const outputFlags: readonly Flag[] = [
   { name: 'output', short: 'o', type: 'string', placeholder: 'json', description: 'Output format.' },
@@ -16,11 +16,11 @@ export const schemaVersionFlag: Flag = {
 export function readSchemaVersion(input: CommandInput, asJson: boolean): 1 | 2 {
   if (input.strings[schemaVersionFlag.name] === undefined) return 1;
   if (!asJson) throw new UsageError('--schema-version needs -o json');
-  return oneOf(input, schemaVersionFlag.name, ['1', '2']) === '2' ? 2 : 1;
+  return requireOneOf(input, schemaVersionFlag.name, ['1', '2']) === '2' ? 2 : 1;
 }
 
 /** @throws UsageError for an unknown format */
 export function isJson(input: CommandInput): boolean {
   if (input.strings['output'] === undefined) return input.booleans['json'] === true;
-  return oneOf(input, 'output', ['json']) === 'json';
+  return requireOneOf(input, 'output', ['json']) === 'json';
 }

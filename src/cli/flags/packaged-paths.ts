@@ -3,18 +3,18 @@ import type { CommandInput } from '../command.ts';
 
 export const packagedFolder = '/etc/lvs-operator';
 
-/** The paths that the systemd units use. */
-export const packaged = {
+/** The paths that the systemd units of the Debian package use. */
+export const packagedPaths = {
   config: `${packagedFolder}/director.yaml`,
   manifests: `${packagedFolder}/manifests`,
 } as const;
 
 /** Returns the path of the package, if this host has it. */
-export function findPackaged(flag: keyof typeof packaged): string | undefined {
-  return existsSync(packaged[flag]) ? packaged[flag] : undefined;
+export function findPackaged(flag: keyof typeof packagedPaths): string | undefined {
+  return existsSync(packagedPaths[flag]) ? packagedPaths[flag] : undefined;
 }
 
-/** A command line that names no objects means those of the package, with its configuration. */
+/** If a command line names no manifests and no node, adds the paths of the package's manifests and configuration. */
 export function withPackagedPaths(input: CommandInput, find = findPackaged): CommandInput {
   const { strings, positionals } = input;
   const isNamed = positionals.length > 0 || 'manifests' in strings || 'node-name' in strings;

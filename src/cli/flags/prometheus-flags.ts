@@ -3,23 +3,27 @@ import { findPrometheusMistake, type PrometheusSettings } from '#api';
 import type { PrometheusOptions } from '#load-sources';
 import { UsageError, type CommandInput, type Flag } from '../command.ts';
 
-const described: Readonly<Record<keyof PrometheusSettings, readonly [placeholder: string, text: string]>> = {
-  url: [
-    'URL',
-    'Prometheus URL for the queries of weight policies, such as http://prometheus.monitoring:9090.',
-  ],
-  tokenFile: ['FILE', 'Bearer token for Prometheus. Requires an https URL. The file is read for each query.'],
-  caFile: ['FILE', 'CA certificates for Prometheus, in PEM format. Default: those of Node.js.'],
-  username: ['NAME', 'User for basic authentication at Prometheus.'],
-  passwordFile: ['FILE', 'Password of that user. Requires an https URL. The file is read for each query.'],
-  tenantFile: ['FILE', 'Tenant ID for Mimir, Cortex or Thanos. The file is read for each query.'],
-  tenantHeader: ['NAME', 'Header that carries the tenant ID. Default: X-Scope-OrgID.'],
-};
+const settingHelp: Readonly<Record<keyof PrometheusSettings, readonly [placeholder: string, text: string]>> =
+  {
+    url: [
+      'URL',
+      'Prometheus URL for the queries of weight policies, such as http://prometheus.monitoring:9090.',
+    ],
+    tokenFile: [
+      'FILE',
+      'Bearer token for Prometheus. Requires an https URL. The file is read for each query.',
+    ],
+    caFile: ['FILE', 'CA certificates for Prometheus, in PEM format. Default: those of Node.js.'],
+    username: ['NAME', 'User for basic authentication at Prometheus.'],
+    passwordFile: ['FILE', 'Password of that user. Requires an https URL. The file is read for each query.'],
+    tenantFile: ['FILE', 'Tenant ID for Mimir, Cortex or Thanos. The file is read for each query.'],
+    tenantHeader: ['NAME', 'Header that carries the tenant ID. Default: X-Scope-OrgID.'],
+  };
 
 const flagOf = (setting: string): string => `prometheus-${setting.replace(/[A-Z]/, '-$&').toLowerCase()}`;
 const nameOf = (setting: string): string => `--${flagOf(setting)}`;
 
-export const prometheusFlags: readonly Flag[] = Object.entries(described).map(
+export const prometheusFlags: readonly Flag[] = Object.entries(settingHelp).map(
   ([setting, [placeholder, description]]) => ({
     name: flagOf(setting),
     type: 'string',
@@ -35,7 +39,7 @@ export const prometheusFlags: readonly Flag[] = Object.entries(described).map(
  * @throws UsageError
  */
 export function readPrometheus({ strings }: CommandInput): PrometheusOptions | undefined {
-  const given = Object.keys(described).filter((setting) => strings[flagOf(setting)] !== undefined);
+  const given = Object.keys(settingHelp).filter((setting) => strings[flagOf(setting)] !== undefined);
   if (given[0] === undefined) return undefined;
   const text = strings['prometheus-url'];
   if (text === undefined) throw new UsageError(`${nameOf(given[0])} needs --prometheus-url`);

@@ -10,22 +10,25 @@ export const quotasFlag: Flag = {
     'need the same.',
 };
 
-/** Each port needs one of the 22,000 target ports, and the search for a free one must end. */
-const mostPorts = 20_000;
+/**
+ * The limit of `total.ports`. Each listener port needs one of the 22,000 target ports of the L7 switch, and some must
+ * stay free so that the search for a free one ends.
+ */
+const maxPorts = 20_000;
 
 /** @throws UsageError */
 export function readQuotas({ strings: { quotas = '' } }: Pick<CommandInput, 'strings'>): Quotas {
-  const names = Object.entries(defaultQuotas).flatMap(([scope, own]) =>
-    Object.keys(own).map((key) => `${scope}.${key}`),
+  const names = Object.entries(defaultQuotas).flatMap(([scope, scopeQuotas]) =>
+    Object.keys(scopeQuotas).map((key) => `${scope}.${key}`),
   );
   const values = new Map<string, number>();
   for (const item of quotas === '' ? [] : quotas.split(',')) {
     const [name = '', text = ''] = item.trim().split(/=(.*)/);
     if (!names.includes(name))
       throw new UsageError(`--quotas: there is no quota "${name}". The quotas are ${names.join(', ')}`);
-    const most = name === 'total.ports' ? mostPorts : 999_999_999;
-    if (!/^[1-9]\d*$/.test(text) || Number(text) > most)
-      throw new UsageError(`--quotas: ${name} must be a whole number from 1 to ${most}, not "${text}"`);
+    const max = name === 'total.ports' ? maxPorts : 999_999_999;
+    if (!/^[1-9]\d*$/.test(text) || Number(text) > max)
+      throw new UsageError(`--quotas: ${name} must be a whole number from 1 to ${max}, not "${text}"`);
     values.set(name, Number(text));
   }
   return makeQuotas((name) => values.get(name));

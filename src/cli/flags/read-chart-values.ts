@@ -15,6 +15,8 @@ export function readChartValues(path: string): ChartValues {
   const parsed = parseChartValues(document?.value);
   if (parsed.ok) return parsed.value;
   throw new UsageError(
-    parsed.problems.map((one) => `${where}:${document?.lineOf(one.path)}: ${one.message}`).join('\n'),
+    parsed.problems
+      .map((problem) => `${where}:${document?.lineOf(problem.path)}: ${problem.message}`)
+      .join('\n'),
   );
 }

@@ -4,7 +4,7 @@ import { isEqualJson, LvsError } from '#base';
 import { readDirectorConfiguration } from '#manifests';
 import { findUntrustedWriteAccess, readText } from '#runtime';
 import type { CommandIo } from '../command.ts';
-import { packaged } from './packaged-paths.ts';
+import { packagedPaths } from './packaged-paths.ts';
 
 /**
  * Reads the configuration of this host. Without a file, returns the defaults.
@@ -14,7 +14,10 @@ export function readConfiguration(path: string | undefined): DirectorConfigurati
   return path === undefined ? defaultDirectorConfiguration() : readDirectorConfiguration(path);
 }
 
-/** Like `readConfiguration`, for a process that runs its scripts. A user who can write the file could choose them. */
+/**
+ * Like `readConfiguration`, for a process that runs the file's scripts. Throws if other users can write the file,
+ * because they could choose what runs.
+ */
 export function readProtectedConfiguration(path: string | undefined): DirectorConfiguration {
   const configuration = readConfiguration(path);
   const isFile = path !== undefined && path !== '-';
@@ -32,7 +35,7 @@ export function readProtectedConfiguration(path: string | undefined): DirectorCo
  */
 export function findHostConfiguration(
   io: Pick<CommandIo, 'err'>,
-  path: string = packaged.config,
+  path: string = packagedPaths.config,
 ): string | undefined {
   if (readText(path) === undefined || isEqualJson(readConfiguration(path), defaultDirectorConfiguration()))
     return undefined;

@@ -1,8 +1,14 @@
-/** How a command line names an object. `stats` uses it within a memory limit, so it imports little. */
+/**
+ * Parses the object that a command line names, which is the subject of the command. `stats` uses this file within the
+ * memory limit of a director's pod, so it imports little.
+ */
 import { isIP } from 'node:net';
 import { UsageError } from '../command.ts';
 
-/** The words that kubectl takes for each kind, and `vs`. A server is an address, and no kind of Kubernetes. */
+/**
+ * The words for each kind: those that kubectl accepts, and `vs`. `Server` is no Kubernetes kind; it stands for an IP
+ * address.
+ */
 export const kindWords: Readonly<Record<string, readonly string[]>> = {
   Service: ['service', 'services', 'svc'],
   VirtualService: ['virtualservice', 'virtualservices', 'lvsvs', 'vs'],
@@ -24,8 +30,11 @@ export const kindWords: Readonly<Record<string, readonly string[]>> = {
 
 const withoutNamespace: ReadonlySet<string> = new Set(['Director', 'AddressPool', 'Node', 'Server']);
 
-/** `name` is absent only for a director, which is then the only one, or that of this host. */
-export interface Subject {
+/**
+ * The object that a command acts on. `name` may be absent only for a director, and then means the only director, or the
+ * one on this host.
+ */
+export interface CommandSubject {
   readonly kind: string;
   readonly namespace: string | undefined;
   readonly name: string | undefined;
@@ -33,10 +42,10 @@ export interface Subject {
 
 /** As in kubectl, a kind may be followed by a version, and by its API group or the start of that. */
 export function kindOf(word: string): string | undefined {
-  const [bare = '', ...rest] = word.toLowerCase().split('.');
+  const [kindWord = '', ...rest] = word.toLowerCase().split('.');
   const group = rest.join('.').replace(/^v\d\w*\.?/, '');
   return Object.keys(kindWords).find(
-    (kind) => kindWords[kind]?.includes(bare) && groupOf(kind).startsWith(group),
+    (kind) => kindWords[kind]?.includes(kindWord) && groupOf(kind).startsWith(group),
   );
 }
 
@@ -51,35 +60,37 @@ function isAddress(word: string): boolean {
 }
 
 export function splitSubject(positionals: readonly string[]): readonly string[] {
-  return positionals.flatMap((one) => one.split(/[ /]/));
+  return positionals.flatMap((argument) => argument.split(/[ /]/));
 }
 
 /**
- * Reads `KIND/NAME` or `KIND NAME`, where a name may be `NAMESPACE/NAME`. These are the forms that outputs print.
- * An address alone is a server.
- * @param kinds those that the command takes
- * @param usualKind that of a name without a kind, if the command takes one
+ * Reads `KIND/NAME` or `KIND NAME`, where a name may be `NAMESPACE/NAME`. These are the forms that outputs print. An
+ * address alone is a server.
+ * @param kinds the kinds that the command accepts
+ * @param defaultKind the kind of a name without one, if the command accepts such a name
  * @throws UsageError
  */
 export function parseSubject(
   positionals: readonly string[],
   kinds: readonly string[],
-  usualKind?: string,
-): Subject {
+  defaultKind?: string,
+): CommandSubject {
   const words = splitSubject(positionals);
   const [word] = words;
   const choice = kinds.join(', ').toLowerCase();
   if (word === undefined) throw new UsageError(`name an object as KIND/NAME, with one of ${choice}`);
   if (words.length === 1 && kinds.includes('Server') && isAddress(word))
     return { kind: 'Server', namespace: undefined, name: word };
-  const named = kindOf(word);
-  if (named === undefined && words.length > 1 && kindOf(word.replace(/\..*/s, '')) !== undefined)
+  const namedKind = kindOf(word);
+  if (namedKind === undefined && words.length > 1 && kindOf(word.replace(/\..*/s, '')) !== undefined)
     throw new UsageError(`${JSON.stringify(word)} is a kind of another API group`);
-  // An object may be called "gateway".
-  const isName = words.length === 1 ? named !== 'Director' || !kinds.includes(named) : named === undefined;
-  const isBare = usualKind !== undefined && positionals.length === 1 && isName;
-  const [kind, names] = isBare ? [usualKind, words] : [named, words.slice(1)];
-  if (kind === undefined || !(isBare || kinds.includes(kind)))
+  // A single word is a name even if it is also a kind, because an object may be called "gateway". Only "director" can
+  // stand alone as a kind.
+  const isName =
+    words.length === 1 ? namedKind !== 'Director' || !kinds.includes(namedKind) : namedKind === undefined;
+  const usesDefaultKind = defaultKind !== undefined && positionals.length === 1 && isName;
+  const [kind, names] = usesDefaultKind ? [defaultKind, words] : [namedKind, words.slice(1)];
+  if (kind === undefined || !(usesDefaultKind || kinds.includes(kind)))
     throw new UsageError(`${JSON.stringify(word)} is not one of ${choice}`);
   if (names.includes('') || (names.length === 0 && kind !== 'Director'))
     throw new UsageError(`the name of the ${kind} is missing`);

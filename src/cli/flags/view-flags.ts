@@ -5,11 +5,11 @@ import type { ClusterConnection } from '#cluster';
 import { readKubeContext } from '#kube';
 import { switchFolderOf } from '#switch';
 import { requireString, UsageError, type CommandInput, type CommandIo, type Flag } from '../command.ts';
-import { clusterFlags, connectAsPerson, findKubeconfig, isClusterNamed } from './cluster-flags.ts';
+import { clusterFlags, connectAsUser, findKubeconfig, isClusterNamed } from './cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from './common-flags.ts';
 import { checkNamespace } from './subject.ts';
 
-const usualStateDirectory = String(stateDirFlag.default);
+const defaultStateDirectory = String(stateDirFlag.default);
 
 /** The flags of the commands that show either this host or a cluster. */
 export const viewFlags: readonly Flag[] = [
@@ -56,7 +56,7 @@ export interface HostTarget {
   readonly stateDirectory: string;
   /** Set by -n. */
   readonly namespace: string | undefined;
-  readonly isOfContext?: never;
+  readonly isContextNamespace?: never;
 }
 
 export interface ClusterTarget {
@@ -68,7 +68,7 @@ export interface ClusterTarget {
   /** That of -n, or else of the context unless it is `default`. Undefined with -A. */
   readonly namespace: string | undefined;
   /** Whether `namespace` is that of the context. */
-  readonly isOfContext: boolean;
+  readonly isContextNamespace: boolean;
   /** Whether -A was given. */
   readonly isAllNamespaces: boolean;
 }
@@ -82,7 +82,7 @@ export interface ClusterTarget {
 export async function chooseTarget(
   input: CommandInput,
   io: CommandIo,
-  defaultDirectory = usualStateDirectory,
+  defaultDirectory = defaultStateDirectory,
 ): Promise<ViewTarget> {
   const host = findHost(input, io, defaultDirectory);
   if (host !== undefined) return host;
@@ -94,7 +94,7 @@ export async function chooseTarget(
 export function findHost(
   input: CommandInput,
   io: CommandIo,
-  defaultDirectory = usualStateDirectory,
+  defaultDirectory = defaultStateDirectory,
 ): HostTarget | undefined {
   const namespace = readNamespace(input);
   const isCluster = isClusterNamed(input, io);
@@ -119,18 +119,19 @@ export async function chooseCluster(
   withoutCluster: string,
 ): Promise<ClusterTarget> {
   const isAllNamespaces = input.booleans['all-namespaces'] === true;
-  const named = readNamespace(input);
+  const flagNamespace = readNamespace(input);
   const kubeconfig = findKubeconfig(input, io);
   const context = kubeconfig && (await readKubeContext(kubeconfig));
-  // Many installers write `default` into the context. That is no choice to hide the other namespaces.
-  const isOfContext =
-    named === undefined && !isAllNamespaces && (context?.namespace || 'default') !== 'default';
+  // Many installers write `default` into the kubeconfig context. The user has not chosen that, so it does not hide the
+  // other namespaces.
+  const isContextNamespace =
+    flagNamespace === undefined && !isAllNamespaces && (context?.namespace || 'default') !== 'default';
   return {
     kind: 'cluster',
-    connection: connectAsPerson(input, io, withoutCluster),
+    connection: connectAsUser(input, io, withoutCluster),
     context: context?.name,
-    namespace: isOfContext ? context?.namespace : named,
-    isOfContext,
+    namespace: isContextNamespace ? context?.namespace : flagNamespace,
+    isContextNamespace,
     isAllNamespaces,
   };
 }
@@ -141,8 +142,9 @@ export function readNamespace({ strings, booleans }: CommandInput): string | und
 }
 
 /**
- * A directory that this user may not enter counts, so that the user is told about that. So does a director that could
- * not write its status, for which a healthy cluster must not answer.
+ * Whether this host has a director or L7 switch. A directory that the user may not enter counts, so that the user is
+ * told about it. A ledger without a status counts too: that director could not write its status, and a healthy cluster
+ * must not be shown in its place.
  */
 function hasStatusFile(stateDirectory: string): boolean {
   const files = ['status.json', 'ledger.json'].map((name) => join(stateDirectory, name));

@@ -1,6 +1,9 @@
 import type { Flag, ListedCommand } from '../command.ts';
 
-type Described = Pick<ListedCommand, 'name' | 'summary' | 'isForPlugin' | 'usage' | 'flags' | 'completions'>;
+type CommandInfo = Pick<
+  ListedCommand,
+  'name' | 'summary' | 'isForPlugin' | 'usage' | 'flags' | 'completions'
+>;
 
 const formatters = { bash: formatBash, zsh: formatZsh, fish: formatFish };
 
@@ -8,11 +11,11 @@ export type Shell = keyof typeof formatters;
 export const shells = Object.keys(formatters) as readonly Shell[];
 
 /** Formats a completion script. It holds all commands and flags, so that pressing Tab starts no process. */
-export function formatCompletion(shell: Shell, commands: readonly Described[]): string {
+export function formatCompletion(shell: Shell, commands: readonly CommandInfo[]): string {
   return formatters[shell](commands.map(withHelp));
 }
 
-function withHelp(command: Described): Described {
+function withHelp(command: CommandInfo): CommandInfo {
   const help: Flag = { name: 'help', short: 'h', type: 'boolean', description: 'Show this help.' };
   return { ...command, flags: [...command.flags, help] };
 }
@@ -22,29 +25,34 @@ function withHelp(command: Described): Described {
  * @param before the complete words, beginning with the command if there is one
  */
 export function formatPluginCompletion(
-  commands: readonly Described[],
+  commands: readonly CommandInfo[],
   before: readonly string[],
   current: string,
 ): string {
   const [, flag, start = current] = /^(-[\w-]+)=(.*)$/.exec(current) ?? [];
-  const { words, paths } = offerAfter(
+  const { words, paths } = candidatesAfter(
     commands.map(withHelp),
     flag === undefined ? before : [...before, flag],
     start,
   );
   const candidates = words.filter((word) => word.startsWith(start));
-  // With 0, the shell completes paths if there is no candidate. 4 prevents that.
+  // With Cobra's directive 0, the shell completes paths if there is no candidate. Directive 4 (NoFileComp) prevents
+  // that.
   return [...candidates, paths === undefined ? ':4\n' : ':0\n'].join('\n');
 }
 
-function offerAfter(commands: readonly Described[], before: readonly string[], start: string): Offer {
+function candidatesAfter(
+  commands: readonly CommandInfo[],
+  before: readonly string[],
+  start: string,
+): Candidates {
   const [first = 'help'] = before;
   const command = commands.find(({ name }) => name === first);
-  const flags = command?.flags ?? commands.flatMap((one) => one.flags);
-  const open = flags.find(
+  const flags = command?.flags ?? commands.flatMap((entry) => entry.flags);
+  const flagAwaitingValue = flags.find(
     (flag) => flag.type === 'string' && spellingsOf(flag).includes(before.at(-1) ?? ''),
   );
-  if (open !== undefined) return offerOf(open.placeholder);
+  if (flagAwaitingValue !== undefined) return candidatesOf(flagAwaitingValue.placeholder);
   if (command === undefined) {
     const isNameNext = first === 'help' || first.startsWith('-');
     return {
@@ -54,16 +62,16 @@ function offerAfter(commands: readonly Described[], before: readonly string[], s
   }
   return start.startsWith('-')
     ? { words: flags.map(({ name }) => `--${name}`), paths: undefined }
-    : offerOfArguments(command);
+    : candidatesOfArguments(command);
 }
 
 /** What can be offered for a value: the lower-case words of its placeholder, and paths for FILE and DIR. */
-interface Offer {
+interface Candidates {
   readonly words: readonly string[];
   readonly paths: 'files' | 'folders' | undefined;
 }
 
-function offerOf(placeholder = ''): Offer {
+function candidatesOf(placeholder = ''): Candidates {
   const parts = placeholder.split(/[^\w:-]+/);
   const folders = parts.includes('DIR') ? 'folders' : undefined;
   return {
@@ -73,8 +81,8 @@ function offerOf(placeholder = ''): Offer {
 }
 
 /** The arguments are what remains of the usage line without the command's name and its flags. */
-function offerOfArguments({ name, usage, completions = [] }: Described): Offer {
-  const { words, paths } = offerOf(
+function candidatesOfArguments({ name, usage, completions = [] }: CommandInfo): Candidates {
+  const { words, paths } = candidatesOf(
     usage.slice(name.length).replaceAll(/(?<![\w-])--?[a-z][\w-]*(?: [^\s\])]+)?/g, ''),
   );
   return { words: [...words, ...completions], paths };
@@ -92,18 +100,18 @@ function quote(text: string): string {
   return `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-function formatBash(commands: readonly Described[]): string {
-  const offer = ({ words, paths }: Offer): string =>
+function formatBash(commands: readonly CommandInfo[]): string {
+  const offer = ({ words, paths }: Candidates): string =>
     `words=${quote(words.join(' '))} paths=${{ files: '-f', folders: '-d', none: '' }[paths ?? 'none']}`;
   const cases = commands.flatMap((command) => [
     ...command.flags
       .filter((flag) => flag.type === 'string')
       .map((flag) => {
         const patterns = spellingsOf(flag).map((spelling) => `${command.name}/${spelling}/*`);
-        return `${patterns.join(' | ')}) ${offer(offerOf(flag.placeholder))} ;;`;
+        return `${patterns.join(' | ')}) ${offer(candidatesOf(flag.placeholder))} ;;`;
       }),
     `${command.name}/*/-) words=${quote(command.flags.map(({ name }) => `--${name}`).join(' '))} ;;`,
-    `${command.name}/*) ${offer(offerOfArguments(command))} ;;`,
+    `${command.name}/*) ${offer(candidatesOfArguments(command))} ;;`,
   ]);
   return `_lvs_operator() {
   local current=\${COMP_WORDS[COMP_CWORD]} previous=\${COMP_WORDS[COMP_CWORD - 1]} words= paths= dash=
@@ -125,8 +133,8 @@ complete -F _lvs_operator lvs-operator
 `;
 }
 
-function formatZsh(commands: readonly Described[]): string {
-  const action = ({ words, paths }: Offer): string => {
+function formatZsh(commands: readonly CommandInfo[]): string {
+  const action = ({ words, paths }: Candidates): string => {
     if (paths === 'files' && words.length > 0) return `{compadd ${words.join(' ')}; _files}`;
     if (paths !== undefined) return paths === 'files' ? '_files' : '_files -/';
     return words.length > 0 ? `(${words.join(' ')})` : ' ';
@@ -137,11 +145,11 @@ function formatZsh(commands: readonly Described[]): string {
       spellingsOf(flag).map((spelling) => {
         const description = `[${escape(firstSentence(flag.description))}]`;
         if (flag.type === 'boolean') return `${spelling}${description}`;
-        const value = `${escape(flag.placeholder ?? 'VALUE')}:${action(offerOf(flag.placeholder))}`;
+        const value = `${escape(flag.placeholder ?? 'VALUE')}:${action(candidatesOf(flag.placeholder))}`;
         return `${spelling}${spelling.startsWith('--') ? '=' : '+'}${description}:${value}`;
       }),
     );
-    const rest = action(offerOfArguments(command));
+    const rest = action(candidatesOfArguments(command));
     // An argument without an action would keep zsh from completing a flag in its place.
     const specifications = rest === ' ' ? flags : [...flags, `*:argument:${rest}`];
     return `${command.name}) _arguments \\\n      ${specifications.map(quote).join(' \\\n      ')} ;;`;
@@ -166,9 +174,9 @@ if [[ $zsh_eval_context[-1] == loadautofunc ]]; then _lvs-operator "$@"; else co
 `;
 }
 
-function formatFish(commands: readonly Described[]): string {
+function formatFish(commands: readonly CommandInfo[]): string {
   const quoteText = (text: string): string => `'${firstSentence(text).replaceAll(/['\\]/g, '\\$&')}'`;
-  const offer = ({ words, paths }: Offer): string => {
+  const offer = ({ words, paths }: Candidates): string => {
     if (paths === 'files' && words.length > 0) return ` -F -a '${words.join(' ')}'`;
     if (paths !== undefined) return paths === 'files' ? ' -F' : " -f -a '(__fish_complete_directories)'";
     return words.length > 0 ? ` -f -a '${words.join(' ')}'` : ' -f';
@@ -177,9 +185,9 @@ function formatFish(commands: readonly Described[]): string {
     const within = `-n '__lvs_operator_is ${command.name}'`;
     return [
       `-n '__fish_is_first_arg; or __lvs_operator_is help' -f -a ${command.name} -d ${quoteText(command.summary)}`,
-      `${within}${offer(offerOfArguments(command))}`,
+      `${within}${offer(candidatesOfArguments(command))}`,
       ...command.flags.map(({ name, short, type, placeholder, description }) => {
-        const value = type === 'string' ? ` -r${offer(offerOf(placeholder))}` : '';
+        const value = type === 'string' ? ` -r${offer(candidatesOf(placeholder))}` : '';
         return `${within} -l ${name}${short === undefined ? '' : ` -s ${short}`}${value} -d ${quoteText(description)}`;
       }),
     ];

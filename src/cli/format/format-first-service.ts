@@ -1,7 +1,7 @@
 /** The files and the advice of `init`. */
 import { ipBits, ipFamily } from '#base';
 import {
-  findNeighbour,
+  findAddressInSubnet,
   type FirstMethod,
   type FirstService,
   type OwnAddress,
@@ -40,14 +40,14 @@ export function formatManifests(service: FirstService): string {
       ...forwardings[method],
       ...formatCheck(service),
     ]),
-    ...byPort.map(([port, alike]) =>
+    ...byPort.map(([port, portServers]) =>
       formatObject(
         "The real servers. Add new ones here and to the pool's realServerCIDRs.",
         'RealServer',
         byPort.length === 1 ? name : `${name}-${port}`,
         [
           `virtualServiceRef: { name: ${JSON.stringify(name)} }`,
-          `addresses: ${list(alike.map(({ ip }) => ip))}`,
+          `addresses: ${list(portServers.map(({ ip }) => ip))}`,
           ...(port === vip.port ? [] : [`ports: [{ port: ${port} }]`]),
         ],
       ),
@@ -59,7 +59,7 @@ export function formatManifests(service: FirstService): string {
 function formatCheck({ protocol, httpPath, vip, servers }: FirstService): readonly string[] {
   if (protocol === 'UDP')
     return ['# A server is down while it rejects datagrams.', 'healthCheck: { udp: {}, timeoutSeconds: 4 }'];
-  // IPVS ends no TLS, so the servers behind port 443 speak it on any port.
+  // IPVS does not terminate TLS, so the servers behind VIP port 443 speak TLS on whatever port they have.
   if (httpPath !== undefined && (vip.port === 443 || servers.every(({ port }) => port === 443)))
     return [
       '# A server is down while this request fails. To verify its certificate, write: tls: { serverName: NAME }',
@@ -96,10 +96,13 @@ export function formatFailover({ directors }: FirstService): string {
 }
 
 /** Says what the real servers and the network need, in paragraphs. */
-export function describeNeeds(service: FirstService, own: readonly OwnAddress[]): readonly string[] {
+export function describeNeeds(service: FirstService, ownAddresses: readonly OwnAddress[]): readonly string[] {
   const { vip } = service;
   const routing = `${vip.ip} is in no subnet of this host, so your router needs a route for it to this link.`;
-  return [...describeServerNeeds(service), ...(findNeighbour(vip.ip, own) === undefined ? [routing] : [])];
+  return [
+    ...describeServerNeeds(service),
+    ...(findAddressInSubnet(vip.ip, ownAddresses) === undefined ? [routing] : []),
+  ];
 }
 
 function describeServerNeeds({ method, vip, directors }: FirstService): readonly string[] {

@@ -27,7 +27,8 @@ export function describeAge({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge
 }
 
 /**
- * Formats what the status file has beyond the overview: proofs, weights and drains, and on request the internals.
+ * Formats what the status file has beyond the overview: services that no client or probe has yet shown to work, weights
+ * and drains, and on request the internals.
  * @param nowMs milliseconds since 1970, by the same clock as the status
  */
 export function formatHostDetails(
@@ -83,11 +84,11 @@ function formatWeights({ object, weights }: DirectorStatus['virtualServices'][nu
       `Weights of ${objectKey(object)}: ${policy} (${reason})`,
       wrap(message, '  '),
       ...(shown.length === 0 ? [] : [wrap(shown.join(' '), '  ')]),
-    ].join('\n') + more(shown.length, count)
+    ].join('\n') + formatMore(shown.length, count)
   );
 }
 
-/** A failing server drains too, and is listed among the problems. */
+/** Lists the draining servers. A failing server drains too, but is left out because it is listed among the problems. */
 function formatDrains({ drains, failing, counts }: DirectorStatus, nowMs: number): string {
   const down = new Set(failing.map(({ service, realServer }) => `${service} ${realServer}`));
   const rows = drains
@@ -102,9 +103,9 @@ function formatDrains({ drains, failing, counts }: DirectorStatus, nowMs: number
       ],
     }));
   const head = ['DRAINING', 'SERVICE', 'REASON', 'ACTIVE', 'INACT', 'PERSIST', 'LEFT'];
-  return formatTable(head, rows) + more(drains.length, counts.drains);
+  return formatTable(head, rows) + formatMore(drains.length, counts.drains);
 }
 
-function more(shown: number, total: number): string {
+function formatMore(shown: number, total: number): string {
   return total > shown ? `\n  … and ${total - shown} more` : '';
 }

@@ -40,7 +40,7 @@ export interface InspectView {
 }
 
 /** How many entries of each list fit on a screen. */
-const most = { problems: 4, directors: 6, servers: 10, services: 10, routes: 5, events: 5 } as const;
+const maxEntries = { problems: 4, directors: 6, servers: 10, services: 10, routes: 5, events: 5 } as const;
 
 export function formatService(service: ServiceOverview, view: InspectView): string {
   const { requested, addresses, ports, counts, traffic, location, object, virtualServices } = service;
@@ -116,10 +116,10 @@ export function formatPool(pool: PoolOverview, view: InspectView): string {
   const { services, source } = view.overview;
   const rows = services.flatMap((service) =>
     service.addresses
-      .filter((one) => one.pool === name)
+      .filter((address) => address.pool === name)
       .map(({ ip }) => ({ cells: [ip, formatObjectRef(service.object), formatState(service)] })),
   );
-  const { shown, rest } = limit(rows, 'services', view);
+  const { shown, rest } = limitList(rows, 'services', view);
   return joinSections([
     formatHead(`AddressPool ${name}`, pool, view),
     formatProblems(view),
@@ -202,12 +202,12 @@ function ageOf(instant: string, { overview }: InspectView): string {
   return formatDuration(Date.parse(overview.readAt) - Date.parse(instant));
 }
 
-function limit<Item>(
+function limitList<Item>(
   items: readonly Item[],
-  list: keyof typeof most,
+  list: keyof typeof maxEntries,
   { isFull }: InspectView,
 ): { readonly shown: readonly Item[]; readonly rest: string } {
-  const { shown, left } = cutList(items, isFull ? Infinity : most[list]);
+  const { shown, left } = cutList(items, isFull ? Infinity : maxEntries[list]);
   return { shown, rest: left === 0 ? '' : `\n  … and ${left} more; --full lists all` };
 }
 
@@ -228,17 +228,17 @@ function formatProblems(view: InspectView): string {
   const sorted = view.overview.problems.toSorted(
     (a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'),
   );
-  const { shown, rest } = limit(sorted, 'problems', view);
+  const { shown, rest } = limitList(sorted, 'problems', view);
   return shown.map((problem) => formatProblem(problem, view)).join('\n') + rest;
 }
 
 function formatProblem(problem: ReportedProblem, view: InspectView): string {
   const { severity, object, directors = [], location, reason, message, remedy, since } = problem;
-  const isPlain =
+  const omitsDirectors =
     view.overview.source.kind === 'Host' || object?.kind === 'Director' || directors.length === 0;
   const facts = [
     ...(object === undefined ? [] : [formatObjectRef(object)]),
-    ...(isPlain ? [] : [`on ${directors.join(', ')}`]),
+    ...(omitsDirectors ? [] : [`on ${directors.join(', ')}`]),
     ...(since === undefined ? [] : [`for ${ageOf(since, view)}`]),
   ];
   return [
@@ -286,20 +286,20 @@ function figure(value: number | undefined): string | undefined {
 }
 
 function formatDirectors(service: ServiceOverview, view: InspectView): string {
-  const { shown, rest } = limit(service.directors.toSorted(compareStates), 'directors', view);
+  const { shown, rest } = limitList(service.directors.toSorted(compareStates), 'directors', view);
   const reported = new Set([service.message, ...view.overview.problems.map(({ message }) => message)]);
-  const rows = shown.map((one): Row => {
-    const director = view.overview.directors.find(({ name }) => name === one.name);
-    const message = one.state === 'Ready' || reported.has(one.message) ? undefined : one.message;
-    const held = one.addresses?.length;
+  const rows = shown.map((entry): Row => {
+    const director = view.overview.directors.find(({ name }) => name === entry.name);
+    const message = entry.state === 'Ready' || reported.has(entry.message) ? undefined : entry.message;
+    const held = entry.addresses?.length;
     return {
       cells: [
-        one.name,
-        formatState(one),
+        entry.name,
+        formatState(entry),
         director?.role,
         held === undefined ? undefined : held === 0 ? 'no' : held < service.addresses.length ? 'some' : 'yes',
-        figure(one.traffic?.activeConnections),
-        figure(one.traffic?.connectionsPerSecond),
+        figure(entry.traffic?.activeConnections),
+        figure(entry.traffic?.connectionsPerSecond),
       ],
       note: [director && formatRank(director), message].filter(Boolean).join('. '),
     };
@@ -308,29 +308,29 @@ function formatDirectors(service: ServiceOverview, view: InspectView): string {
 }
 
 function formatListeners({ listeners = [] }: Pick<ServiceOverview, 'listeners'>, view: InspectView): string {
-  const { shown, rest } = limit(listeners.toSorted(compareStates), 'routes', view);
-  const rows = shown.map((one) => ({
+  const { shown, rest } = limitList(listeners.toSorted(compareStates), 'routes', view);
+  const rows = shown.map((listener) => ({
     cells: [
-      one.name,
-      one.port,
-      one.hostname,
-      formatState(one),
-      figure(one.attachedRoutes),
-      figure(one.openConnections),
+      listener.name,
+      listener.port,
+      listener.hostname,
+      formatState(listener),
+      figure(listener.attachedRoutes),
+      figure(listener.openConnections),
     ],
   }));
   return formatTable(['LISTENER', 'PORT', 'HOSTNAME', 'STATE', 'ROUTES', 'ACTIVE'], rows) + rest;
 }
 
 function formatRoutes({ routes = [] }: Pick<ServiceOverview, 'routes'>, view: InspectView): string {
-  const { shown, rest } = limit(routes.toSorted(compareStates), 'routes', view);
-  const some = (items: readonly string[]): string => {
+  const { shown, rest } = limitList(routes.toSorted(compareStates), 'routes', view);
+  const formatFirst = (items: readonly string[]): string => {
     const { shown: first, left } = cutList(items, view.isFull ? Infinity : 3);
     return first.join(', ') + (left > 0 ? ` and ${left} more` : '');
   };
-  const rows = shown.map((one) => ({
-    cells: [formatObjectRef(one.object), formatState(one)],
-    note: `${some(one.hostnames) || '*'} -> ${some(one.backends) || 'no backend'}`,
+  const rows = shown.map((route) => ({
+    cells: [formatObjectRef(route.object), formatState(route)],
+    note: `${formatFirst(route.hostnames) || '*'} -> ${formatFirst(route.backends) || 'no backend'}`,
   }));
   return formatTable(['ROUTE', 'STATE'], rows) + rest;
 }
@@ -339,13 +339,13 @@ function formatRoutes({ routes = [] }: Pick<ServiceOverview, 'routes'>, view: In
 function formatBackends(routes: readonly RouteOverview[], view: InspectView): string {
   const countReady = ({ pods }: BackendOverview): number | undefined =>
     pods?.filter(({ state }) => state === 'Ready').length;
-  const all = new Map(
-    routes.flatMap(({ backendDetails = [] }) => backendDetails).map((one) => [one.name, one]),
+  const backendsByName = new Map(
+    routes.flatMap(({ backendDetails = [] }) => backendDetails).map((backend) => [backend.name, backend]),
   );
-  const sorted = [...all.values()]
+  const sorted = [...backendsByName.values()]
     .filter(({ pods, responses }) => pods !== undefined || Boolean(responses?.total))
     .toSorted((a, b) => Number(countReady(b) === 0) - Number(countReady(a) === 0));
-  const { shown, rest } = limit(sorted, 'servers', view);
+  const { shown, rest } = limitList(sorted, 'servers', view);
   const rows = shown.map((backend): Row => {
     const { name, pods, responses } = backend;
     const { shown: first, left } = cutList(pods ?? [], view.isFull ? Infinity : 3);
@@ -370,7 +370,7 @@ function formatServers(
   view: InspectView,
 ): string {
   const all = sumRealServers(realServers);
-  const { shown, rest } = limit(all, 'servers', view);
+  const { shown, rest } = limitList(all, 'servers', view);
   const groupOf = ({ ipvsService, backend }: SummedRealServer): string =>
     ipvsService ?? backend ?? 'Not in IPVS';
   const hasGroups = new Set(all.map(groupOf)).size > 1;
@@ -388,7 +388,7 @@ function formatServers(
 function describeServer(server: SummedRealServer, view: InspectView): Row {
   const { address, state, traffic, health, rows } = server;
   const weights = rows.flatMap(({ weight }) => weight ?? []);
-  const [least, highest] = [Math.min(...weights), Math.max(...weights)];
+  const [lowest, highest] = [Math.min(...weights), Math.max(...weights)];
   const probe = health?.lastProbe;
   const result =
     probe?.result === 'Passed'
@@ -398,7 +398,7 @@ function describeServer(server: SummedRealServer, view: InspectView): Row {
     cells: [
       address,
       state,
-      weights.length === 0 ? undefined : least === highest ? String(least) : `${least}-${highest}`,
+      weights.length === 0 ? undefined : lowest === highest ? String(lowest) : `${lowest}-${highest}`,
       figure(traffic?.activeConnections),
       figure(traffic?.inactiveConnections),
       figure(traffic?.connectionsPerSecond),
@@ -408,24 +408,25 @@ function describeServer(server: SummedRealServer, view: InspectView): Row {
   };
 }
 
-/** A server that serves with its configured weight needs no words. */
+/** Returns the note below a server's row. A server that serves with its configured weight needs none. */
 function explainServer(server: SummedRealServer, view: InspectView): string | undefined {
   const { state, reason, message, podName, nodeName, health, drain, rows, weight, configuredWeight } = server;
   const result = health?.lastProbe?.result ?? 'Passed';
-  const isSuspect = state !== 'Failing' && result !== 'Passed';
+  const hasFailedProbe = state !== 'Failing' && result !== 'Passed';
   const pod = podName && `pod ${podName}${nodeName === undefined ? '' : ` on ${nodeName}`}`;
   const identity = server.isSwitch ? `L7 switch ${pod ?? 'pod'}` : pod;
-  if (reason === 'Configured' && !isSuspect) return server.isSwitch && identity;
+  if (reason === 'Configured' && !hasFailedProbe) return server.isSwitch && identity;
   const directors = rows.filter((row) => row.state === state).flatMap(({ director }) => director ?? []);
-  const { source, directors: all } = view.overview;
-  const isOnSome = source.kind === 'Cluster' && directors.length > 0 && directors.length < all.length;
+  const { source, directors: allDirectors } = view.overview;
+  const isOnSome =
+    source.kind === 'Cluster' && directors.length > 0 && directors.length < allDirectors.length;
   const failsCheck = state === 'Failing' && reason !== 'ConnectionsRefused';
   const since = failsCheck ? health?.since : drain?.since;
   const leftMs = drain && Date.parse(drain.deadline) - Date.parse(view.overview.readAt);
   return [
     reason !== 'Configured' && (message ? `${reason}: ${message.replace(/\.$/, '')}` : reason),
     failsCheck && health?.lastProbe?.result === 'Passed' && 'recovering',
-    isSuspect && `last probe: ${result}`,
+    hasFailedProbe && `last probe: ${result}`,
     state === 'Serving' &&
       configuredWeight !== undefined &&
       weight !== configuredWeight &&
@@ -439,24 +440,26 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
     .join('; ');
 }
 
-/** Lists the services in trouble first, and then the busiest. */
+/** Lists the services of a director: those that are not ready come first, and then the busiest. */
 function formatServicesOf(director: string, view: InspectView): string {
   const all = view.overview.services
     .flatMap((service) =>
-      service.directors.filter(({ name }) => name === director).map((here) => ({ service, here })),
+      service.directors
+        .filter(({ name }) => name === director)
+        .map((onDirector) => ({ service, onDirector })),
     )
     .toSorted(
-      ({ here: a }, { here: b }) =>
+      ({ onDirector: a }, { onDirector: b }) =>
         compareStates(a, b) || (b.traffic?.activeConnections ?? 0) - (a.traffic?.activeConnections ?? 0),
     );
-  const { shown, rest } = limit(all, 'services', view);
-  const rows = shown.map(({ service: { object, addresses }, here }) => ({
+  const { shown, rest } = limitList(all, 'services', view);
+  const rows = shown.map(({ service: { object, addresses }, onDirector }) => ({
     cells: [
       objectKey(object),
-      formatState(here),
+      formatState(onDirector),
       addresses[0] && `${addresses[0].ip}${addresses.length > 1 ? ` +${addresses.length - 1}` : ''}`,
-      figure(here.traffic?.activeConnections),
-      figure(here.traffic?.connectionsPerSecond),
+      figure(onDirector.traffic?.activeConnections),
+      figure(onDirector.traffic?.connectionsPerSecond),
     ],
   }));
   return formatTable(['SERVICE', 'STATE', 'VIP', 'ACTIVE', 'CONN/S'], rows) + rest;
@@ -464,7 +467,7 @@ function formatServicesOf(director: string, view: InspectView): string {
 
 function formatEvents(view: InspectView): string {
   const { events, source, directors } = view.overview;
-  const { shown } = limit(events.toReversed(), 'events', view);
+  const { shown } = limitList(events.toReversed(), 'events', view);
   const formatEvent = ({ at, reason, message, director, count = 1 }: OverviewEvent): string => {
     const place =
       director !== undefined && source.kind === 'Cluster' && directors.length > 1 ? ` on ${director}` : '';

@@ -39,8 +39,8 @@ export function formatStatus(overview: Overview, isWide: boolean, details: reado
   return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
 }
 
-/** Whether nothing is known to be broken, and everything that the user may ask has answered. */
-export function isClusterWell({ problems, gaps }: Overview): boolean {
+/** Whether nothing is known to be broken, and every source that the user may read has responded. */
+export function isClusterHealthy({ problems, gaps }: Overview): boolean {
   return !problems.some(({ severity }) => severity === 'error') && !gaps.some(isFailure);
 }
 
@@ -50,37 +50,40 @@ function isFailure({ reason }: Gap): boolean {
 
 function formatHeadline({ source, services, gaps }: Overview, groups: readonly ProblemGroup[]): string {
   const scope = source.namespace === undefined ? 'all namespaces' : `namespace ${source.namespace}`;
-  const ours = services.filter(isMeantToServe);
-  const serving = ours.filter(({ state }) => state === 'Ready' || state === 'Degraded');
+  const ourServices = services.filter(isMeantToServe);
+  const serving = ourServices.filter(({ state }) => state === 'Ready' || state === 'Degraded');
   const counts = [...Map.groupBy(groups, ({ severity }) => severity)].map(([severity, { length }]) =>
     formatCount(length, severity),
   );
   const isPartial = gaps.some(({ reason, subject }) => reason === 'Forbidden' && subject !== 'live figures');
-  const well = isPartial ? 'no problems in what you may read' : 'no problems';
-  const summary = counts.join(', ') || (gaps.some(isFailure) ? 'incomplete' : well);
+  const noProblemsText = isPartial ? 'no problems in what you may read' : 'no problems';
+  const summary = counts.join(', ') || (gaps.some(isFailure) ? 'incomplete' : noProblemsText);
   const place = source.kind === 'Cluster' ? `Context ${source.name}, ${scope}` : `Host ${source.name}`;
   const warning = groups[0]?.reason === 'ControllerSilent' ? 'No controller works. ' : '';
   return wrap(
-    `${warning}${place}: ${formatNumber(serving.length)} of ${formatCount(ours.length, 'service')} ready; ${summary}.`,
+    `${warning}${place}: ${formatNumber(serving.length)} of ${formatCount(ourServices.length, 'service')} ready; ${summary}.`,
   );
 }
 
 function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limits: Limits): string {
   const byMessage = [...Map.groupBy(problems, ({ message }) => message)];
-  const lines = byMessage.slice(0, limits.messages).map(([message, alike]) => {
-    const subjects = listSome(subjectsOf(alike), limits.names);
+  const lines = byMessage.slice(0, limits.messages).map(([message, sameMessage]) => {
+    const subjects = listSome(subjectsOf(sameMessage), limits.names);
     return wrap(subjects === '' ? message : `${subjects}: ${message}`, '  - ');
   });
-  const rest = byMessage.slice(limits.messages).flatMap(([, alike]) => alike);
+  const rest = byMessage.slice(limits.messages).flatMap(([, sameMessage]) => sameMessage);
   if (rest.length > 0) lines.push(wrap(`Likewise ${listSome(subjectsOf(rest), limits.names)}.`, '  - '));
-  for (const [effect, alike] of Map.groupBy(effects, (one) => one.reason))
-    lines.push(wrap(`${effect} for ${listSome(subjectsOf(alike), limits.names)}.`, '  Effect: '));
-  for (const remedy of new Set(problems.flatMap((one) => one.remedy ?? [])))
+  for (const [effect, sameReason] of Map.groupBy(effects, (problem) => problem.reason))
+    lines.push(wrap(`${effect} for ${listSome(subjectsOf(sameReason), limits.names)}.`, '  Effect: '));
+  for (const remedy of new Set(problems.flatMap((problem) => problem.remedy ?? [])))
     lines.push(wrap(remedy, '  Fix: '));
   return [wrap(`${severity.toUpperCase()} ${reason}`), ...lines].join('\n');
 }
 
-/** A route, Ingress or ListenerSet is named itself, because its owner may not be that of the Gateway. */
+/**
+ * Names the objects that have these problems, usually by their service. A route, Ingress or ListenerSet is named
+ * itself, because it may belong to another team than its Gateway.
+ */
 function subjectsOf(problems: readonly ReportedProblem[]): readonly string[] {
   const subjects = problems.flatMap(({ service, object, location, message }) => {
     const ref = isAttachedKind(object?.kind) ? object : (service ?? object);
@@ -93,13 +96,13 @@ function subjectsOf(problems: readonly ReportedProblem[]): readonly string[] {
 
 function formatGaps(gaps: readonly Gap[]): string {
   if (gaps.length === 0) return '';
-  // The five kinds of routes would take five lines.
-  const alike = Map.groupBy(gaps, ({ permission, message }) =>
+  // Missing permissions for the Gateway API are joined, because the five kinds of routes would take five lines.
+  const gapGroups = Map.groupBy(gaps, ({ permission, message }) =>
     permission?.resource.endsWith('.gateway.networking.k8s.io') === true
       ? message.replace(permission.resource, '')
       : message,
   );
-  const lines = [...alike.values()].flatMap((group) =>
+  const lines = [...gapGroups.values()].flatMap((group) =>
     group.slice(0, 1).map(({ subject, message, permission }) => {
       if (group.length === 1 || permission === undefined) return wrap(`${subject}: ${message}`, '  - ');
       const kinds = group.map((gap) => gap.permission?.resource.split('.')[0]).join(', ');
@@ -157,7 +160,10 @@ function formatPools({ pools }: Overview): string {
       pool.isDefault ? `${pool.name} (default)` : pool.name,
       stateOf(pool),
       pool.size && `${figure(pool.allocated)}/${sizeOf(pool.size)}`,
-      firstOf([...pool.ranges, ...(pool.interceptedNetworks ?? []).map((one) => `intercepts ${one}`)]),
+      firstOf([
+        ...pool.ranges,
+        ...(pool.interceptedNetworks ?? []).map((network) => `intercepts ${network}`),
+      ]),
     ]),
   );
 }
@@ -214,10 +220,10 @@ function firstOf([first = 'none', ...others]: readonly string[]): string {
   return others.length === 0 ? first : `${first} +${others.length}`;
 }
 
-function listSome(names: readonly string[], most: number): string {
+function listSome(names: readonly string[], max: number): string {
   return (
-    names.slice(0, most).join(', ') +
-    (names.length > most ? ` and ${formatNumber(names.length - most)} more` : '')
+    names.slice(0, max).join(', ') +
+    (names.length > max ? ` and ${formatNumber(names.length - max)} more` : '')
   );
 }
 

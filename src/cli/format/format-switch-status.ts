@@ -3,11 +3,11 @@ import type { SwitchReport } from '#switch';
 import { formatDuration, table } from './screen.ts';
 
 /** A report is stale after this time. The process writes one every 10 seconds. */
-const oldMs = 35_000;
+const staleAfterMs = 35_000;
 
 /** Whether the L7 switch is running, serves all routes and has a fresh report. */
-export function isSwitchWell(report: SwitchReport, isRunning: boolean, nowMs: number): boolean {
-  return isRunning && report.isServing && Math.abs(nowMs - Date.parse(report.updatedAt)) <= oldMs;
+export function isSwitchHealthy(report: SwitchReport, isRunning: boolean, nowMs: number): boolean {
+  return isRunning && report.isServing && Math.abs(nowMs - Date.parse(report.updatedAt)) <= staleAfterMs;
 }
 
 /** @param isRunning whether the process that wrote the report is running */
@@ -16,7 +16,7 @@ export function formatSwitchStatus(report: SwitchReport, isRunning: boolean, now
   const sinceMs = nowMs - Date.parse(updatedAt);
   const process = !isRunning
     ? `NOT RUNNING, this is its last status${isServing ? '; HAProxy keeps serving the last routes' : ''}`
-    : Math.abs(sinceMs) > oldMs
+    : Math.abs(sinceMs) > staleAfterMs
       ? `SILENT for ${formatDuration(Math.abs(sinceMs))}, so this status may be wrong`
       : `running (pid ${pid})`;
   const head = [
@@ -39,14 +39,14 @@ function formatListeners({ listeners }: SwitchReport): string {
   if (listeners.length === 0) return 'No listeners.';
   return table(
     ['LISTENER', 'ADDRESSES', 'CONNECTIONS', 'REFUSED', 'ANSWERS', '4XX', '5XX'],
-    listeners.map(({ name, binds, openConnections, refusedConnections, answers }) => [
+    listeners.map(({ name, binds, openConnections, refusedConnections, answers: responses }) => [
       name,
       binds.join(','),
       String(openConnections),
       String(refusedConnections),
-      String(sum(answers)),
-      String(answers['4xx']),
-      String(answers['5xx']),
+      String(sum(responses)),
+      String(responses['4xx']),
+      String(responses['5xx']),
     ]),
   );
 }
@@ -55,12 +55,12 @@ function formatBackends({ backends }: SwitchReport): string {
   if (backends.length === 0) return '';
   return table(
     ['BACKEND', 'REAL SERVERS', 'OPEN REQUESTS', 'ANSWERS', '5XX', 'ERRORS', 'RESPONSE'],
-    backends.map(({ name, realServers, openRequests, answers, errors, responseMs }) => [
+    backends.map(({ name, realServers, openRequests, answers: responses, errors, responseMs }) => [
       name,
       realServers === 0 && /^(Service|RealServer) /.test(name) ? 'NONE' : String(realServers),
       String(openRequests),
-      String(sum(answers)),
-      String(answers['5xx']),
+      String(sum(responses)),
+      String(responses['5xx']),
       String(errors),
       responseMs === undefined ? '-' : `${Math.round(responseMs)} ms`,
     ]),
@@ -70,11 +70,11 @@ function formatBackends({ backends }: SwitchReport): string {
 /** Formats the shares of servers, for backends in which they differ. */
 function formatWeights({ backends }: SwitchReport): string {
   const rows = backends.flatMap(({ name, weights = {} }) => {
-    const all = Object.values(weights).reduce((total, weight) => total + weight, 0);
+    const totalWeight = Object.values(weights).reduce((total, weight) => total + weight, 0);
     return Object.entries(weights).map(([server, weight]) => [
       server,
       name,
-      weight === 0 ? 'terminating, keeps its sessions' : `${Math.round((100 * weight) / all)} %`,
+      weight === 0 ? 'terminating, keeps its sessions' : `${Math.round((100 * weight) / totalWeight)} %`,
     ]);
   });
   return rows.length === 0 ? '' : table(['REAL SERVER', 'BACKEND', 'SHARE'], rows);
@@ -91,6 +91,6 @@ function formatCertificates({ certificates }: SwitchReport, nowMs: number): stri
   );
 }
 
-function sum(answers: Readonly<Record<string, number>>): number {
-  return Object.values(answers).reduce((total, count) => total + count, 0);
+function sum(counts: Readonly<Record<string, number>>): number {
+  return Object.values(counts).reduce((total, count) => total + count, 0);
 }

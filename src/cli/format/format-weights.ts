@@ -14,18 +14,18 @@ import { table } from './screen.ts';
 
 /** Measurements, steps and weights of one VirtualService. */
 export function formatExplanation(explanation: WeightsExplanation): string {
-  const { virtualService, scheduler, policy, verdict, warnings, servers } = explanation;
+  const { virtualService, scheduler, policy, verdict: loadState, warnings, servers } = explanation;
   const head = [
     foldText(
-      `VirtualService ${virtualService}: weightPolicy ${policy.type}${bounds(policy)}, scheduler ${scheduler}`,
+      `VirtualService ${virtualService}: weightPolicy ${policy.type}${formatBounds(policy)}, scheduler ${scheduler}`,
     ),
     foldText(
-      `${verdict.isFromLoad ? 'yes' : 'no'} (${verdict.reason}). ${verdict.message}`,
-      field('computed'),
+      `${loadState.isFromLoad ? 'yes' : 'no'} (${loadState.reason}). ${loadState.message}`,
+      labelOf('computed'),
     ),
     ...formatMetrics(explanation),
-    foldText(formatDirectors(explanation), field('connections')),
-    ...warnings.map((warning) => foldText(warning, field('warning'))),
+    foldText(formatDirectors(explanation), labelOf('connections')),
+    ...warnings.map((warning) => foldText(warning, labelOf('warning'))),
   ];
   if (servers.length === 0) return `${head.join('\n')}\n\nNo real server found.\n`;
   const sections = [head.join('\n'), formatTable(servers), ...servers.map(formatServer)];
@@ -67,13 +67,13 @@ export function formatFromStatuses(
 ): string {
   const { metadata, spec } = virtualService;
   const { type = 'Static' } = spec.weightPolicy ?? {};
-  const found = readVirtualServiceStatus(virtualService).conditions.find(
-    (one) => one.type === 'WeightsFromLoad',
+  const condition = readVirtualServiceStatus(virtualService).conditions.find(
+    (candidate) => candidate.type === 'WeightsFromLoad',
   );
-  const verdict =
-    found === undefined
+  const loadStateText =
+    condition === undefined
       ? 'not known yet'
-      : `${found.status === 'True' ? 'yes' : 'no'} (${found.reason}). ${found.message}`;
+      : `${condition.status === 'True' ? 'yes' : 'no'} (${condition.reason}). ${condition.message}`;
   const rows = realServers.flatMap((realServer) =>
     readRealServerStatus(realServer)
       .endpoints.filter(({ address }) => addresses.length === 0 || addresses.includes(address))
@@ -88,7 +88,7 @@ export function formatFromStatuses(
   );
   return [
     foldText(`VirtualService ${objectKey(metadata)}: weightPolicy ${type}, scheduler ${spec.scheduler}`),
-    `${foldText(verdict, field('computed'))}\n`,
+    `${foldText(loadStateText, labelOf('computed'))}\n`,
     `${rows.length === 0 ? 'No real server found.' : formatTable(rows)}\n`,
     ...[...new Set(rows.map(({ reason }) => reason))].flatMap((reason) => {
       const text = (weightReasons as Readonly<Record<string, string>>)[reason];
@@ -98,36 +98,36 @@ export function formatFromStatuses(
   ].join('\n');
 }
 
-function bounds({ base, minPercent, maxPercent, type }: WeightsExplanation['policy']): string {
+function formatBounds({ base, minPercent, maxPercent, type }: WeightsExplanation['policy']): string {
   if (type !== 'CapacityEstimate' && type !== 'InFlight') return '';
   return ` (${base === undefined ? '' : `base ${base}, `}${minPercent ?? 10} to ${maxPercent ?? 400} %)`;
 }
 
 function formatMetrics({ metrics }: WeightsExplanation): readonly string[] {
-  if (metrics === undefined) return [foldText('not used by this policy', field('metrics'))];
+  if (metrics === undefined) return [foldText('not used by this policy', labelOf('metrics'))];
   const { source, query, failure } = metrics;
   return [
-    foldText(`${source}${failure === undefined ? '' : `, fails: ${failure}`}`, field('metrics')),
-    ...(query === undefined ? [] : [foldText(query, field('query'))]),
+    foldText(`${source}${failure === undefined ? '' : `, fails: ${failure}`}`, labelOf('metrics')),
+    ...(query === undefined ? [] : [foldText(query, labelOf('query'))]),
   ];
 }
 
 function formatDirectors({ directors, policy }: WeightsExplanation): string {
   if (!countsConnections(policy)) return 'not used by this policy';
-  const well = directors.filter(({ failure }) => failure === undefined).map(({ name }) => name);
-  const ill = directors.flatMap(({ name, failure }) =>
+  const working = directors.filter(({ failure }) => failure === undefined).map(({ name }) => name);
+  const failures = directors.flatMap(({ name, failure }) =>
     failure === undefined ? [] : [`${name} fails: ${failure}`],
   );
-  const reporting = well.length === 0 ? 'no director reports them' : `from ${listSome(well)}`;
-  return [reporting, ...ill.slice(0, mostNamed)].join('; ');
+  const reporting = working.length === 0 ? 'no director reports them' : `from ${listSome(working)}`;
+  return [reporting, ...failures.slice(0, maxNames)].join('; ');
 }
 
 function listSome(names: readonly string[]): string {
-  const more = names.length - mostNamed;
-  return more > 0 ? `${names.slice(0, mostNamed).join(', ')} and ${more} more` : names.join(', ');
+  const more = names.length - maxNames;
+  return more > 0 ? `${names.slice(0, maxNames).join(', ')} and ${more} more` : names.join(', ');
 }
 
-const mostNamed = 5;
+const maxNames = 5;
 
 type Row = Pick<ExplainedServer, 'address' | 'reason'> & {
   readonly [Name in 'configuredWeight' | 'advisedWeight' | 'effectiveWeight']?: number | undefined;
@@ -152,13 +152,13 @@ function formatTable(servers: readonly Row[]): string {
 function formatServer(server: ExplainedServer): string {
   const { address, podName, realServer, because, configuredWeight, advisedWeight, effectiveWeight, steps } =
     server;
-  const of =
+  const origin =
     podName === undefined ? `RealServer ${realServer}` : `pod ${podName} of RealServer ${realServer}`;
   const lines = steps.map(({ step, value, text }) =>
     foldText(text, `  ${step.padEnd(15)} ${formatValue(value).padStart(9)}  `),
   );
   const result = `configured ${configuredWeight}, advised ${advisedWeight ?? 'none'}, effective ${effectiveWeight}: ${because}`;
-  return [foldText(`${address}, ${of}`), ...lines, foldText(result, '  => ')].join('\n');
+  return [foldText(`${address}, ${origin}`), ...lines, foldText(result, '  => ')].join('\n');
 }
 
 function formatValue(value: number | undefined): string {
@@ -166,6 +166,6 @@ function formatValue(value: number | undefined): string {
   return Number.isInteger(value) ? String(value) : String(Number(value.toPrecision(4)));
 }
 
-function field(name: string): string {
+function labelOf(name: string): string {
   return `  ${name.padEnd(18)}`;
 }

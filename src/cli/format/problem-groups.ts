@@ -9,12 +9,14 @@ export interface ProblemGroup {
   readonly effects: readonly ReportedProblem[];
 }
 
-const ofDirectors: ReadonlySet<string> = new Set([
+/** The reasons of a service that follow from a problem of a director. */
+const directorReasons: ReadonlySet<string> = new Set([
   'DirectorAbsent',
   'DirectorsPending',
   'DirectorsInMaintenance',
 ]);
-const ofChecks: ReadonlySet<string> = new Set([
+/** The reasons of a service that follow from failed health checks. */
+const checkReasons: ReadonlySet<string> = new Set([
   'Degraded',
   'QuorumLost',
   'SorryServer',
@@ -22,23 +24,23 @@ const ofChecks: ReadonlySet<string> = new Set([
   'HealthIgnored',
 ]);
 
-/** Groups problems so that one cause is told once, however many services it affects. Errors come first. */
+/** Groups problems so that each cause is reported once, however many services it affects. Errors come first. */
 export function groupProblems({ problems, services }: Overview): readonly ProblemGroup[] {
   const directorsOf = new Map(services.map(({ object, directors }) => [formatObjectRef(object), directors]));
   const byService = Map.groupBy(problems, ({ service }) => service && formatObjectRef(service));
   const general = byService.get(undefined) ?? [];
   const causeOf = ({ reason, service }: ReportedProblem): ReportedProblem | undefined => {
-    if (reason === 'NotReconciled') return general.find((one) => one.reason === 'ControllerSilent');
-    if (ofDirectors.has(reason)) {
-      const own = (service && directorsOf.get(formatObjectRef(service))) ?? [];
+    if (reason === 'NotReconciled') return general.find((problem) => problem.reason === 'ControllerSilent');
+    if (directorReasons.has(reason)) {
+      const serviceDirectors = (service && directorsOf.get(formatObjectRef(service))) ?? [];
       const isServing = (name: string): boolean =>
-        own.some((one) => one.name === name && one.state === 'Ready');
+        serviceDirectors.some((director) => director.name === name && director.state === 'Ready');
       return general.find(({ object }) => object?.kind === 'Director' && !isServing(object.name));
     }
-    if (!ofChecks.has(reason) || service === undefined) return undefined;
+    if (!checkReasons.has(reason) || service === undefined) return undefined;
     return byService
       .get(formatObjectRef(service))
-      ?.find((one) => one.directors !== undefined && !ofChecks.has(one.reason));
+      ?.find((problem) => problem.directors !== undefined && !checkReasons.has(problem.reason));
   };
   const groups = Map.groupBy(problems, (problem) => (causeOf(problem) ?? problem).reason);
   return [...groups]
@@ -47,8 +49,8 @@ export function groupProblems({ problems, services }: Overview): readonly Proble
       severity: members.some(({ severity }) => severity === 'error')
         ? ('error' as const)
         : ('warning' as const),
-      problems: members.filter((one) => one.reason === reason),
-      effects: members.filter((one) => one.reason !== reason),
+      problems: members.filter((member) => member.reason === reason),
+      effects: members.filter((member) => member.reason !== reason),
     }))
     .toSorted((a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'));
 }

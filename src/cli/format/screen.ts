@@ -9,12 +9,15 @@ export function wrap(text: string, first = ''): string {
   return foldText(printable(text).trim(), first, width);
 }
 
-/** A list that is only one too long stays whole, because the line about the rest takes as much room. */
+/**
+ * Cuts a list to `max` items. A list with only one item too many stays whole, because the line about the rest would
+ * take as much room.
+ */
 export function cutList<Item>(
   items: readonly Item[],
-  most: number,
+  max: number,
 ): { readonly shown: readonly Item[]; readonly left: number } {
-  const shown = items.length > most + 1 ? items.slice(0, most) : items;
+  const shown = items.length > max + 1 ? items.slice(0, max) : items;
   return { shown, left: items.length - shown.length };
 }
 
@@ -66,7 +69,7 @@ function fitWidths(titles: readonly string[], body: readonly (readonly string[])
   const widths = titles.map((title, column) =>
     body.reduce((widest, cells) => Math.max(widest, cells[column]?.length ?? 0), title.length),
   );
-  const excess = widths.reduce((sum, one) => sum + one + 2, -2) - width;
+  const excess = widths.reduce((sum, columnWidth) => sum + columnWidth + 2, -2) - width;
   for (let left = excess; left > 0; left--) {
     // The last column cannot continue on the next line.
     const widest = Math.max(...widths.slice(0, -1));

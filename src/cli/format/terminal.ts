@@ -1,4 +1,4 @@
-/** Adapts what a command prints for people to their terminal. */
+/** Adapts what a command prints for a user to the terminal. */
 import { styleText } from 'node:util';
 import { printableLines } from '#overview';
 import type { CommandIo } from '../command.ts';
@@ -18,7 +18,7 @@ const colours = [
 ] as const;
 
 /** Escapes control characters, which can only come from users' text. On a terminal, also wraps lines and adds colour. */
-export function forPeople(io: CommandIo, { printsData }: { readonly printsData: boolean }): CommandIo {
+export function adaptToTerminal(io: CommandIo, { printsData }: { readonly printsData: boolean }): CommandIo {
   const { isTerminal, columns = Infinity, env } = io;
   const hasColour = isTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
   const show = (text: string): string => {

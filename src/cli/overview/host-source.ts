@@ -31,9 +31,16 @@ import { systemClock } from '../system-clock.ts';
 import { withSwitch } from './host-switch.ts';
 import { ageOfStatus } from './status-age.ts';
 
-type Parts = Omit<Overview, 'schemaVersion' | 'source' | 'readAt'>;
+type OverviewParts = Omit<Overview, 'schemaVersion' | 'source' | 'readAt'>;
 const unknownResponse = { reason: 'Unreadable', cause: 'its response is unknown' } as const;
-const nothing: Parts = { problems: [], gaps: [], directors: [], pools: [], services: [], events: [] };
+const emptyParts: OverviewParts = {
+  problems: [],
+  gaps: [],
+  directors: [],
+  pools: [],
+  services: [],
+  events: [],
+};
 
 /** Reads the director and the L7 switch of a state directory: from their sockets if possible, else from their files. */
 export function openHostSource({ stateDirectory }: { readonly stateDirectory: string }): OverviewSource {
@@ -48,9 +55,9 @@ export function openHostSource({ stateDirectory }: { readonly stateDirectory: st
 
 async function findConnections(stateDirectory: string, filter: ConnectionFilter): Promise<ConnectionList> {
   const overview = await readHost(stateDirectory, { detail: 'Statuses', focus: filter.service });
-  const answer = await askConnections(stateDirectory, JSON.stringify(resolveFilter(filter, overview)));
-  const list = 'line' in answer ? parseConnectionList(answer.line) : undefined;
-  const { reason, cause } = 'line' in answer ? unknownResponse : answer;
+  const response = await askConnections(stateDirectory, JSON.stringify(resolveFilter(filter, overview)));
+  const list = 'line' in response ? parseConnectionList(response.line) : undefined;
+  const { reason, cause } = 'line' in response ? unknownResponse : response;
   return joinConnections(
     [list ?? { subject: 'connections', reason, message: `The director lists no connections: ${cause}.` }],
     overview,
@@ -61,19 +68,19 @@ async function readHost(stateDirectory: string, query: OverviewQuery): Promise<O
   const { detail, focus } = query;
   // Only the L7 switch knows which VirtualServices a route belongs to.
   const isRoute = isRouteKind(focus?.kind);
-  const asked = {
+  const statsQuery = {
     detail: isRoute ? ('RealServers' as const) : detail,
     focus: focus === undefined ? [] : [objectKey(focus)],
   };
-  const director = await readDirector(stateDirectory, asked);
+  const director = await readDirector(stateDirectory, statsQuery);
   const head = {
     schemaVersion: 1,
     source: { kind: 'Host', name: hostname() },
     readAt: formatTime(systemClock.wallMs()),
   } as const;
-  const alone = { ...head, ...(director ?? nothing) };
-  const overview = await withSwitch(alone, stateDirectory, asked);
-  if (director === undefined && overview === alone)
+  const withoutSwitch = { ...head, ...(director ?? emptyParts) };
+  const overview = await withSwitch(withoutSwitch, stateDirectory, statsQuery);
+  if (director === undefined && overview === withoutSwitch)
     throw new LvsError('LVS_CONFIG_INVALID', `There is no status file in ${stateDirectory}.`, {
       hint: 'Start the director or the L7 switch, or name its --state-dir.',
     });
@@ -81,28 +88,31 @@ async function readHost(stateDirectory: string, query: OverviewQuery): Promise<O
 }
 
 /** @returns undefined if no director has ever used the directory */
-async function readDirector(stateDirectory: string, query: StatsQuery): Promise<Parts | undefined> {
+async function readDirector(stateDirectory: string, query: StatsQuery): Promise<OverviewParts | undefined> {
   const wantsOnlyStatuses = query.detail === 'Statuses';
   if (wantsOnlyStatuses && query.focus.length === 0) return readStatusFile(stateDirectory);
-  const answer = await askStats(stateDirectory, query);
-  const stats = 'line' in answer ? parseDirectorStats(answer.line) : undefined;
+  const response = await askStats(stateDirectory, query);
+  const stats = 'line' in response ? parseDirectorStats(response.line) : undefined;
   if (stats === undefined)
-    return describeUnanswered(readStatusFile(stateDirectory), 'line' in answer ? unknownResponse : answer);
+    return fallBackToStatusFile(
+      readStatusFile(stateDirectory),
+      'line' in response ? unknownResponse : response,
+    );
   return describeLive(wantsOnlyStatuses ? withOtherServices(stats, readStatusFile(stateDirectory)) : stats);
 }
 
 /** The director describes only the services in focus, so the others come from its status file. */
-function withOtherServices(stats: DirectorStats, stored: Parts | undefined): DirectorStats {
+function withOtherServices(stats: DirectorStats, stored: OverviewParts | undefined): DirectorStats {
   const live = new Set(stats.services.map(({ object }) => formatObjectRef(object)));
   const others = stored?.services.filter(({ object }) => !live.has(formatObjectRef(object))) ?? [];
   return { ...stats, services: [...stats.services, ...others] };
 }
 
 /** Falls back to the status file, and says why live figures are missing. */
-function describeUnanswered(
-  stored: Parts | undefined,
+function fallBackToStatusFile(
+  stored: OverviewParts | undefined,
   { reason, cause }: Pick<Gap, 'reason'> & { readonly cause: string },
-): Parts | undefined {
+): OverviewParts | undefined {
   if (stored === undefined && reason === 'NotRunning') return undefined;
   const gap: Gap = {
     subject: 'live figures',
@@ -112,26 +122,33 @@ function describeUnanswered(
   };
   const isSilent = reason === 'NotResponding' && stored?.directors[0]?.isResponding === true;
   const silence = { reason, message: 'The director does not respond. All else is its last status.' };
-  const parts = isSilent ? markStale(stored, silence) : (stored ?? nothing);
+  const parts = isSilent ? markStale(stored, silence) : (stored ?? emptyParts);
   return { ...parts, gaps: [gap, ...parts.gaps] };
 }
 
-function describeLive({ director, peers = [], problems, pools, services, events }: DirectorStats): Parts {
+function describeLive({
+  director,
+  peers = [],
+  problems,
+  pools,
+  services,
+  events,
+}: DirectorStats): OverviewParts {
   return { problems, gaps: [], directors: [director, ...peers], pools, services, events };
 }
 
-function readStatusFile(stateDirectory: string): Parts | undefined {
+function readStatusFile(stateDirectory: string): OverviewParts | undefined {
   const path = join(stateDirectory, 'status.json');
   const { value: status, problem } = readStoredFile(path, statusFormat, { keepAside: false });
   if (problem !== undefined)
     return {
-      ...nothing,
+      ...emptyParts,
       gaps: [{ subject: 'the status of the director', reason: 'Unreadable', message: problem }],
     };
   if (status === undefined) return undefined;
   const { director, peers = [], services, problems } = describeStatus(status, hostname());
   const parts = {
-    ...nothing,
+    ...emptyParts,
     directors: [director, ...peers],
     services,
     problems,
@@ -176,7 +193,11 @@ function findTruncated({
 }
 
 /** The kernel may still forward as the last status says, so the state of each service is unknown. */
-function markStale(parts: Parts, cause: Pick<ExplainedState, 'reason' | 'message'>, since?: string): Parts {
+function markStale(
+  parts: OverviewParts,
+  cause: Pick<ExplainedState, 'reason' | 'message'>,
+  since?: string,
+): OverviewParts {
   const unknown = { state: 'Unknown', ...cause } as const;
   return {
     ...parts,
@@ -184,7 +205,7 @@ function markStale(parts: Parts, cause: Pick<ExplainedState, 'reason' | 'message
       { severity: 'error', object: { kind: 'Director', name: hostname() }, ...cause, since },
       ...parts.problems,
     ],
-    // What it has last heard of the others says nothing about them now.
+    // The other directors are left out, because what a stale status says about them may no longer be true.
     directors: parts.directors
       .slice(0, 1)
       .map((director) => ({ ...director, ...unknown, isResponding: false })),
@@ -208,11 +229,11 @@ function narrow(overview: Overview, { namespace, detail, focus }: OverviewQuery)
     problems: overview.problems.filter(isShown),
     events: overview.events.filter(isShown),
     services: overview.services
-      .filter((one) => isShown(one) || hasRoute(one))
-      .map((one) =>
-        detail === 'RealServers' || one === focused || hasRoute(one)
-          ? one
-          : { ...one, realServers: undefined },
+      .filter((service) => isShown(service) || hasRoute(service))
+      .map((service) =>
+        detail === 'RealServers' || service === focused || hasRoute(service)
+          ? service
+          : { ...service, realServers: undefined },
       ),
   };
 }

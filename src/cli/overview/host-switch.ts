@@ -19,7 +19,7 @@ import {
   type SwitchProblem,
   type SwitchReport,
 } from '#switch';
-import { isSwitchWell } from '../format/format-switch-status.ts';
+import { isSwitchHealthy } from '../format/format-switch-status.ts';
 import { askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';
 import { isRunning } from './status-age.ts';
@@ -43,47 +43,48 @@ export async function withSwitch(
   const services = new Map(overview.services.map((service) => [formatObjectRef(service.object), service]));
   const problems = explained.state === 'Ready' ? [] : [problemOf(explained, overview)];
   for (const { name, openConnections } of report.listeners) {
-    // The released status file names a listener only by a text, such as `VirtualService shop/web port 80`.
+    // The status file, whose format must stay compatible, names a listener only by a text such as `VirtualService
+    // shop/web port 80`.
     const [, key = '', port = ''] = /^(\S+ \S+) port (\d+)/.exec(name) ?? [];
     const object = parseObjectRef(key);
     if (object === undefined) continue;
     const service = services.get(key) ?? describeWithoutDirector(object, explained);
     const listener = { name: name.slice(key.length + 1), port: `${port}/TCP`, ...explained, openConnections };
-    const live = stats.find((one) => one.name === name);
+    const live = stats.find((entry) => entry.name === name);
     services.set(key, {
       ...service,
       listeners: [...(service.listeners ?? []), listener],
       ...(live && joinListener(service, live)),
     });
   }
-  const all = [...services].map(([key, service]) => {
-    const own = stats.filter(({ name }) => name.startsWith(`${key} `));
-    return evaluateService(own.length === 0 ? service : withResponses(service, [own]));
+  const evaluatedServices = [...services].map(([key, service]) => {
+    const listenerStats = stats.filter(({ name }) => name.startsWith(`${key} `));
+    return evaluateService(listenerStats.length === 0 ? service : withResponses(service, [listenerStats]));
   });
   return {
     ...overview,
-    services: all,
+    services: evaluatedServices,
     gaps: [...overview.gaps, ...gaps],
     problems: [
       ...overview.problems,
       ...problems,
-      ...all.flatMap(listFailing),
+      ...evaluatedServices.flatMap(listFailing),
       // The director reads the same files, and reports their syntax errors too.
       ...(report.causes ?? report.problems.map(parseEarlierProblem))
-        .map((cause) => describeProblem(cause, all))
+        .map((cause) => describeProblem(cause, evaluatedServices))
         .filter(
           ({ location }) =>
-            location === undefined || !overview.problems.some((one) => one.location === location),
+            location === undefined || !overview.problems.some((known) => known.location === location),
         ),
     ],
   };
 }
 
 function evaluateSwitch(report: SwitchReport): ExplainedState {
-  const isLiving = isRunning(report.pid);
-  if (isSwitchWell(report, isLiving, systemClock.wallMs()))
+  const isProcessRunning = isRunning(report.pid);
+  if (isSwitchHealthy(report, isProcessRunning, systemClock.wallMs()))
     return { state: 'Ready', reason: 'Serving', message: '' };
-  if (!isLiving) {
+  if (!isProcessRunning) {
     const rest = report.isServing ? ' HAProxy keeps serving the last routes.' : '';
     const state = report.isServing ? 'Degraded' : 'NotReady';
     return { state, reason: 'NotRunning', message: `The L7 switch is not running.${rest}` };
@@ -96,13 +97,13 @@ function evaluateSwitch(report: SwitchReport): ExplainedState {
 /** The director only knows that it reaches HAProxy. Clients also need the listeners, and the servers behind them. */
 function evaluateService(service: ServiceOverview): ServiceOverview {
   const { listeners = [], realServers = [] } = service;
-  const behind = realServers.filter(({ backend }) => backend !== undefined);
-  const failing = behind.filter(({ state }) => state === 'Failing').length;
-  const message = `${failing} of ${behind.length} real servers behind the L7 switch fail their health check.`;
-  const ofServers: ExplainedState = behind.some(({ state }) => state === 'Serving')
+  const backendServers = realServers.filter(({ backend }) => backend !== undefined);
+  const failing = backendServers.filter(({ state }) => state === 'Failing').length;
+  const message = `${failing} of ${backendServers.length} real servers behind the L7 switch fail their health check.`;
+  const serversState: ExplainedState = backendServers.some(({ state }) => state === 'Serving')
     ? { state: 'Degraded', reason: 'Degraded', message }
     : { state: 'NotReady', reason: 'NoneUp', message };
-  const [worst = service] = [service, ...listeners, ...(failing > 0 ? [ofServers] : [])].toSorted(
+  const [worst = service] = [service, ...listeners, ...(failing > 0 ? [serversState] : [])].toSorted(
     compareStates,
   );
   return { ...service, state: worst.state, reason: worst.reason, message: worst.message };
@@ -117,14 +118,14 @@ async function askSwitch(
   query: StatsQuery,
 ): Promise<{ readonly stats: readonly ListenerStats[]; readonly gaps: readonly Gap[] }> {
   if (query.detail !== 'RealServers' && query.focus.length === 0) return { stats: [], gaps: [] };
-  const answer = await askStats(switchFolderOf(stateDirectory), query);
-  if ('line' in answer)
+  const response = await askStats(switchFolderOf(stateDirectory), query);
+  if ('line' in response)
     return {
-      stats: (JSON.parse(answer.line) as { listeners: readonly ListenerStats[] }).listeners,
+      stats: (JSON.parse(response.line) as { listeners: readonly ListenerStats[] }).listeners,
       gaps: [],
     };
-  const message = `The L7 switch gives no routes and backends: ${answer.cause}.`;
-  return { stats: [], gaps: [{ subject: 'routes', reason: answer.reason, message }] };
+  const message = `The L7 switch gives no routes and backends: ${response.cause}.`;
+  return { stats: [], gaps: [{ subject: 'routes', reason: response.reason, message }] };
 }
 
 function describeWithoutDirector(object: ObjectRef, explained: ExplainedState): ServiceOverview {
@@ -132,7 +133,10 @@ function describeWithoutDirector(object: ObjectRef, explained: ExplainedState): 
   return { object, ...explained, virtualServices: [object.name], ...lists };
 }
 
-/** The ports of one VirtualService often have the same routes. */
+/**
+ * Adds the routes and servers of a listener to its service, each only once: the ports of one VirtualService often have
+ * the same routes.
+ */
 function joinListener(
   { routes = [], realServers = [] }: ServiceOverview,
   live: ListenerStats,

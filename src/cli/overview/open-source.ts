@@ -9,21 +9,27 @@ export interface OpenedSource {
   /** The caller closes it. */
   readonly source: OverviewSource;
   readonly kind: 'host' | 'cluster';
-  /** That of -n, or else of the context. Undefined with -A, and if neither names one. */
+  /** The namespace of -n, or else of the kubeconfig context. Undefined with -A, and if neither names one. */
   readonly namespace: string | undefined;
-  readonly isOfContext: boolean;
+  readonly isContextNamespace: boolean;
   readonly isAllNamespaces: boolean;
 }
 
 /** Opens the host or the cluster that `viewFlags` choose. */
 export async function openOverviewSource(input: CommandInput, io: CommandIo): Promise<OpenedSource> {
   const target = await chooseTarget(input, io);
-  const { kind, namespace, isOfContext = false } = target;
+  const { kind, namespace, isContextNamespace = false } = target;
   const source =
     target.kind === 'host'
       ? openHostSource({ stateDirectory: target.stateDirectory })
       : openCluster(target, input);
-  return { source, kind, namespace, isOfContext, isAllNamespaces: input.booleans['all-namespaces'] === true };
+  return {
+    source,
+    kind,
+    namespace,
+    isContextNamespace,
+    isAllNamespaces: input.booleans['all-namespaces'] === true,
+  };
 }
 
 export function openCluster(

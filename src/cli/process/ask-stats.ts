@@ -2,43 +2,43 @@ import type { Gap, StatsQuery } from '#overview';
 import { askControlSocket, controlSocketFile } from './control-socket.ts';
 
 /** The JSON text of the figures, or why there is none, as the end of a sentence. */
-export type StatsAnswer =
+export type StatsResponse =
   { readonly line: string } | { readonly reason: Gap['reason']; readonly cause: string };
 
 /**
  * Asks the process of a state directory for its live figures.
- * @param relay gets their text in parts as it arrives, which saves memory. `line` is then empty.
+ * @param onPart gets their text in parts as it arrives, which saves memory. `line` is then empty.
  */
 export function askStats(
   folder: string,
   stats: StatsQuery,
-  relay?: (part: string) => void,
-): Promise<StatsAnswer> {
-  return ask(folder, JSON.stringify({ stats }), relay);
+  onPart?: (part: string) => void,
+): Promise<StatsResponse> {
+  return ask(folder, JSON.stringify({ stats }), onPart);
 }
 
 /** The same for a search of connections. @param query the JSON text of a `ConnectionQuery` */
 export function askConnections(
   folder: string,
   query: string,
-  relay?: (part: string) => void,
-): Promise<StatsAnswer> {
-  return ask(folder, JSON.stringify({ connections: query }), relay);
+  onPart?: (part: string) => void,
+): Promise<StatsResponse> {
+  return ask(folder, JSON.stringify({ connections: query }), onPart);
 }
 
-async function ask(folder: string, question: string, relay?: (part: string) => void): Promise<StatsAnswer> {
+async function ask(folder: string, request: string, onPart?: (part: string) => void): Promise<StatsResponse> {
   const file = controlSocketFile(folder);
   let isFigures = false;
   const take = (text: string): boolean => {
     isFigures ||= text.startsWith('{"schemaVersion":');
-    if (isFigures) relay?.(text);
-    return isFigures && relay !== undefined;
+    if (isFigures) onPart?.(text);
+    return isFigures && onPart !== undefined;
   };
   try {
-    const line = await askControlSocket(file, question, take);
+    const line = await askControlSocket(file, request, take);
     if (isFigures) return { line };
     const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
-    // Only a release from before `stats` says this.
+    // A release without `stats` responds that its version does not support the request. No other problem has that word.
     return problem.includes('version')
       ? { reason: 'Unsupported', cause: 'it runs an older version and needs a restart' }
       : { reason: 'NotRunning', cause: problem };

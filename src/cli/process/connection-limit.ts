@@ -32,17 +32,18 @@ export function findLowFileLimit(
 /**
  * Divides the hard open file limit. Half of what the connections leave stays free, for the sockets of many listeners.
  * @param maxConnections undefined if HAProxy takes as many as the limit allows
+ * @returns the connections to expect, and the file descriptors that HAProxy gets beyond two for each connection
  */
 export function divideFiles(
   maxConnections: number | undefined,
   limits = readText('/proc/self/limits'),
-): { readonly expectedConnections: number; readonly spareFiles: number } {
+): { readonly expectedConnections: number; readonly extraFiles: number } {
   const limit = parseFileLimit(limits);
-  if (maxConnections === undefined) return { expectedConnections: Math.floor(limit * 0.45), spareFiles: 0 };
+  if (maxConnections === undefined) return { expectedConnections: Math.floor(limit * 0.45), extraFiles: 0 };
   const left = Math.max(0, limit - 2 * maxConnections - otherFiles);
   return {
     expectedConnections: maxConnections,
-    spareFiles: Math.min(3 * maxConnections, Math.floor(left / 2)),
+    extraFiles: Math.min(3 * maxConnections, Math.floor(left / 2)),
   };
 }
 

@@ -9,14 +9,14 @@ export interface ControlSocket {
 }
 
 /** One line without its end, as a whole or in parts. */
-export type Answer = string | AsyncIterable<string>;
+export type ControlResponse = string | AsyncIterable<string>;
 
-type Taker = (text: string) => boolean;
+type PartConsumer = (text: string) => boolean;
 
 /** A request and its response are one line each. A response can describe thousands of real servers. */
-const longestQuestion = 65_536;
-const longestAnswer = 64 * 1024 * 1024;
-const patienceMs = 5000;
+const maxRequestLength = 65_536;
+const maxResponseLength = 64 * 1024 * 1024;
+const timeoutMs = 5000;
 
 export function controlSocketFile(folder: string): string {
   return join(folder, 'control.sock');
@@ -25,19 +25,19 @@ export function controlSocketFile(folder: string): string {
 /**
  * Serves requests on `control.sock` in a directory. File permissions admit only root and this process's user. That
  * works on a host and in a container, without a network or an API server.
- * @param answer takes and returns one line
+ * @param respond takes and returns one line
  * @throws Error from the system, or when another process listens there
  */
 export async function openControlSocket(
   folder: string,
-  answer: (line: string) => Answer,
+  respond: (line: string) => ControlResponse,
 ): Promise<ControlSocket> {
   const file = controlSocketFile(folder);
   makeFolder(folder);
   // A killed process leaves its socket file behind, which must be removed before listening.
-  if (await isAnswered(file)) throw new Error(`another process listens at ${file}`);
+  if (await hasListener(file)) throw new Error(`another process listens at ${file}`);
   rmSync(file, { force: true });
-  const server = createServer((socket) => void serve(socket, answer));
+  const server = createServer((socket) => void serve(socket, respond));
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
     // `listen` creates the file; the umask protects it from the first moment.
@@ -51,26 +51,28 @@ export async function openControlSocket(
 }
 
 /**
- * @param take is offered the response so far, after each part. What it takes is not kept.
- * @returns the response to one line
+ * Sends one line to a control socket.
+ * @param take gets the text that has arrived so far, after each part. If it returns true, it has consumed that text,
+ * which is then not part of the result.
+ * @returns the response
  * @throws Error from the system when no process responds
  */
-export async function askControlSocket(file: string, line: string, take?: Taker): Promise<string> {
+export async function askControlSocket(file: string, line: string, take?: PartConsumer): Promise<string> {
   const socket = connect(file);
-  socket.setTimeout(patienceMs, () => socket.destroy(new Error(`no response within ${patienceMs / 1000} s`)));
+  socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no response within ${timeoutMs / 1000} s`)));
   socket.write(`${line}\n`);
   try {
-    return await readLine(socket, longestAnswer, take);
+    return await readLine(socket, maxResponseLength, take);
   } finally {
     socket.destroy();
   }
 }
 
-async function serve(socket: Socket, answer: (line: string) => Answer): Promise<void> {
-  socket.setTimeout(patienceMs, () => socket.destroy());
+async function serve(socket: Socket, respond: (line: string) => ControlResponse): Promise<void> {
+  socket.setTimeout(timeoutMs, () => socket.destroy());
   socket.on('error', () => {});
   try {
-    const response = answer(await readLine(socket, longestQuestion));
+    const response = respond(await readLine(socket, maxRequestLength));
     if (typeof response === 'string') socket.write(response);
     else await pipeline(response, socket, { end: false });
     socket.end('\n');
@@ -79,20 +81,20 @@ async function serve(socket: Socket, answer: (line: string) => Answer): Promise<
   }
 }
 
-async function readLine(socket: Socket, longest: number, take?: Taker): Promise<string> {
+async function readLine(socket: Socket, maxLength: number, take?: PartConsumer): Promise<string> {
   let text = '';
   for await (const chunk of socket.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
     const end = String(chunk).indexOf('\n');
     text += end < 0 ? String(chunk) : String(chunk).slice(0, end);
     if (take?.(text) === true) text = '';
-    if (text.length > longest) break;
+    if (text.length > maxLength) break;
     if (end >= 0) return text;
   }
   throw new Error('the connection ended within a line, or the line is too long');
 }
 
 /** @throws Error from the system in unclear cases, so that the socket of a running process is never removed */
-function isAnswered(file: string): Promise<boolean> {
+function hasListener(file: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = connect(file);
     socket

@@ -19,7 +19,7 @@ export type DrainResponse =
   | { readonly problem: string };
 
 /** @returns undefined if the line is another kind of request */
-export function answerDrainRequest(line: string, director: RunningDirector | undefined): string | undefined {
+export function handleDrainRequest(line: string, director: RunningDirector | undefined): string | undefined {
   const request = parseRequest(line);
   return request && JSON.stringify(respond(request, director));
 }

@@ -1,10 +1,10 @@
 import { formatErrorForUser, type Timers } from '#base';
-import { openControlSocket, type Answer, type ControlSocket } from './control-socket.ts';
+import { openControlSocket, type ControlResponse, type ControlSocket } from './control-socket.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
 import type { OpenLog } from './logger.ts';
 
 /** A request to set the log level. Without a level, it queries the current one. */
-export interface LogLevelQuestion {
+export interface LogLevelRequest {
   readonly level?: LogLevel;
   /** The time after which the startup level is restored. If absent, the change is permanent. */
   readonly seconds?: number;
@@ -19,25 +19,25 @@ export type LogLevelResponse =
   | { readonly problem: string };
 
 /** One day. Use --log-level for anything longer. */
-export const longestSwitchSeconds = 86_400;
+export const maxLogLevelSeconds = 86_400;
 
 /**
  * Opens a control socket that changes the log level at run time. On failure, it logs a warning and continues without
  * one.
- * @param answerOther handles other requests, and returns undefined for one that it does not know
+ * @param handleOther handles other requests, and returns undefined for one that it does not know
  */
 export async function openLogLevelSwitch(
   folder: string,
   log: OpenLog,
   timers: Timers,
-  answerOther: (line: string) => Answer | undefined = () => undefined,
+  handleOther: (line: string) => ControlResponse | undefined = () => undefined,
 ): Promise<ControlSocket> {
   const { logger } = log;
   const levelSwitch = new LogLevelSwitch(log, timers);
   try {
     const socket = await openControlSocket(
       folder,
-      (line) => answerOther(line) ?? JSON.stringify(levelSwitch.answer(line)),
+      (line) => handleOther(line) ?? JSON.stringify(levelSwitch.respond(line)),
     );
     return {
       close: async () => {
@@ -57,7 +57,7 @@ class LogLevelSwitch {
   readonly #log: OpenLog;
   readonly #timers: Timers;
   readonly #started: LogLevel;
-  #cancelReturn = (): void => {};
+  #cancelReset = (): void => {};
 
   constructor(log: OpenLog, timers: Timers) {
     this.#log = log;
@@ -66,19 +66,19 @@ class LogLevelSwitch {
   }
 
   close(): void {
-    this.#cancelReturn();
+    this.#cancelReset();
   }
 
-  answer(line: string): LogLevelResponse {
-    const question = parseQuestion(line);
-    if (question === undefined) return { problem: 'this version does not support the request' };
-    const { level, seconds } = question;
+  respond(line: string): LogLevelResponse {
+    const request = parseRequest(line);
+    if (request === undefined) return { problem: 'this version does not support the request' };
+    const { level, seconds } = request;
     if (level !== undefined) {
-      this.#cancelReturn();
-      this.#cancelReturn = (): void => {};
+      this.#cancelReset();
+      this.#cancelReset = (): void => {};
       this.#set(level, seconds);
       if (seconds !== undefined)
-        this.#cancelReturn = this.#timers.after(seconds * 1000, () => this.#set(this.#started, undefined));
+        this.#cancelReset = this.#timers.after(seconds * 1000, () => this.#set(this.#started, undefined));
     }
     return { level: this.#log.threshold.level, started: this.#started };
   }
@@ -93,7 +93,7 @@ class LogLevelSwitch {
   }
 }
 
-function parseQuestion(line: string): LogLevelQuestion | undefined {
+function parseRequest(line: string): LogLevelRequest | undefined {
   let value: unknown;
   try {
     value = JSON.parse(line);
@@ -106,6 +106,6 @@ function parseQuestion(line: string): LogLevelQuestion | undefined {
   const seconds = parts.get('seconds');
   if (level === undefined) return parts.size === 0 ? {} : undefined;
   if (seconds === undefined) return { level };
-  const isTime = typeof seconds === 'number' && seconds > 0 && seconds <= longestSwitchSeconds;
+  const isTime = typeof seconds === 'number' && seconds > 0 && seconds <= maxLogLevelSeconds;
   return isTime ? { level, seconds } : undefined;
 }

@@ -1,6 +1,6 @@
 import pino from 'pino';
 import type { LogKeys, Logger } from '#base';
-import { oneOf, type CommandInput, type CommandIo } from '../command.ts';
+import { requireOneOf, type CommandInput, type CommandIo } from '../command.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
 
 /** The level of a logger and of its children. Can be changed at any time. */
@@ -15,7 +15,7 @@ export interface OpenLog {
 
 /** Opens the log as `logFlags` say. @throws UsageError */
 export function openLog(input: CommandInput, io: CommandIo): OpenLog {
-  const level = oneOf(input, 'log-level', logLevels) as LogLevel;
+  const level = requireOneOf(input, 'log-level', logLevels) as LogLevel;
   const threshold = { level };
   return {
     threshold,
@@ -30,7 +30,7 @@ export function openAccessLog(input: CommandInput, io: CommandIo): Logger {
 
 function readFormat(input: CommandInput, io: CommandIo): 'json' | 'text' {
   if (input.strings['log-format'] === undefined) return io.isTerminal ? 'text' : 'json';
-  return oneOf(input, 'log-format', ['json', 'text']) === 'text' ? 'text' : 'json';
+  return requireOneOf(input, 'log-format', ['json', 'text']) === 'text' ? 'text' : 'json';
 }
 
 /**

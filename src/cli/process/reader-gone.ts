@@ -1,10 +1,10 @@
 import type { Readable } from 'node:stream';
 
 /**
- * Runs work that prints again and again. Its signal aborts when a write to stdout fails, as after `| head`.
- * @param input its end aborts the signal too
+ * Runs work that prints repeatedly. Its signal aborts when a write to stdout fails, as after `| head`.
+ * @param input a stream whose end aborts the signal too
  */
-export async function whileRead<Result>(
+export async function untilOutputCloses<Result>(
   work: (signal: AbortSignal) => Promise<Result>,
   input?: Readable,
 ): Promise<Result> {

@@ -3,10 +3,10 @@ import { AF_UNIX, SOCK_CLOEXEC, SOCK_DGRAM, formatErrno, loadLibc } from '#netli
 
 /**
  * Prepares the message that ends `systemctl start` for a unit of Type=notify (sd_notify(3)). Call it before any daemon
- * is started, which would inherit the variable and report to systemd as well.
+ * is started, which would otherwise inherit NOTIFY_SOCKET and report to systemd as well.
  * @returns a function that reports that the process is ready; without systemd it does nothing
  */
-export function takeServiceManager(logger: Pick<Logger, 'warn'>): () => void {
+export function prepareSystemdNotify(logger: Pick<Logger, 'warn'>): () => void {
   const path = process.env['NOTIFY_SOCKET'] ?? '';
   delete process.env['NOTIFY_SOCKET'];
   return () => {

@@ -1,4 +1,7 @@
-/** The process in which the `Stop` hooks of a director wait for its restart. It is this program with the same flags. */
+/**
+ * A director that stops may only be restarting, and its `Stop` hooks should then not run. So it hands them to a helper
+ * process, which runs them unless the director returns. The helper is this program with the same flags.
+ */
 import { fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import type { Logger } from '#base';
@@ -11,9 +14,9 @@ import { openLog } from './logger.ts';
 
 const time = { clock: systemClock, timers: systemTimers };
 
-/** Runs the hooks now if the VIPs leave anyway, and otherwise hands them over. */
+/** Runs the hooks now if the VIPs leave anyway, and otherwise hands them to the helper process. */
 export async function deliverStopHooks(hooks: StopHooks, keepsVips: boolean, logger: Logger): Promise<void> {
-  // A container ends with its first process.
+  // PID 1 cannot leave a helper behind, because a container ends with its first process.
   const mayRestart = keepsVips && hooks.canWait && process.pid !== 1 && !isShuttingDown();
   if (mayRestart && (await handOver(hooks))) logger.info('the Stop hooks run unless the director restarts');
   else await runStopHooks(hooks, { ...time, logger });
@@ -28,7 +31,8 @@ function isShuttingDown(): boolean {
 
 /** @returns whether the new process has the hooks */
 function handOver(hooks: StopHooks): Promise<boolean> {
-  // The reader of a pipe would wait for its end.
+  // The helper inherits the output only if that is the journal. The reader of a pipe would have to wait until the
+  // helper exits.
   const log = process.env['JOURNAL_STREAM'] === undefined ? 'ignore' : 'inherit';
   const [, program = '', ...args] = process.argv;
   const env = { ...process.env, LVS_AWAITS_RESTART: '1' };
@@ -44,7 +48,7 @@ function handOver(hooks: StopHooks): Promise<boolean> {
   });
 }
 
-/** The other end of `handOver`. @returns the exit status */
+/** The main function of the helper process that `handOver` starts. @returns the exit status */
 export async function takeStopHooks(
   input: CommandInput,
   io: CommandIo,

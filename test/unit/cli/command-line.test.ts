@@ -6,7 +6,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parseCommandLine } from '../../../src/cli/command.ts';
 import { commands as entries, loadCommands } from '../../../src/cli/commands.ts';
-import { packaged, withPackagedPaths } from '../../../src/cli/flags/packaged-paths.ts';
+import { packagedPaths, withPackagedPaths } from '../../../src/cli/flags/packaged-paths.ts';
 import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
 import { runCommand } from './run-command.ts';
 import { productFile, runProduct } from './run-product.ts';
@@ -95,15 +95,15 @@ describe('the command line', () => {
 
   it('a command line without objects means those of the package, and one with objects does not', () => {
     const complete = (strings: object, positionals: string[] = []) =>
-      withPackagedPaths({ strings, booleans: {}, positionals }, (flag) => packaged[flag]).strings;
-    assert.deepEqual(complete({}), packaged);
-    assert.deepEqual(complete({ config: 'mine.yaml' }), { ...packaged, config: 'mine.yaml' });
+      withPackagedPaths({ strings, booleans: {}, positionals }, (flag) => packagedPaths[flag]).strings;
+    assert.deepEqual(complete({}), packagedPaths);
+    assert.deepEqual(complete({ config: 'mine.yaml' }), { ...packagedPaths, config: 'mine.yaml' });
     assert.deepEqual(complete({ manifests: 'mine' }), { manifests: 'mine' });
     assert.deepEqual(complete({}, ['web.yaml']), {});
   });
 
   it('the configuration of a host applies to named manifests once it has settings', () => {
-    const untouched = readFileSync(path.join(repository, 'packaging/root', packaged.config), 'utf8');
+    const untouched = readFileSync(path.join(repository, 'packaging/root', packagedPaths.config), 'utf8');
     using folder = temporaryFolder({ untouched, edited: `${untouched}netfilter: 'Off'\n` });
     const applies = (name: string) =>
       findHostConfiguration({ err: () => {} }, path.join(folder.path, name)) !== undefined;

@@ -23,6 +23,6 @@ test("the chart's default number of connections fits its default memory limit", 
 });
 
 test('spare files never take HAProxy beyond the hard limit', () => {
-  const spareAt = (hard: number) => divideFiles(8000, `Max open files 1024 ${hard} files`).spareFiles;
+  const spareAt = (hard: number) => divideFiles(8000, `Max open files 1024 ${hard} files`).extraFiles;
   assert.deepEqual([4096, 17_000, 20_000, 524_288].map(spareAt), [0, 0, 1500, 24_000]);
 });

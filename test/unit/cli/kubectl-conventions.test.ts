@@ -6,7 +6,7 @@ import { parseCommandLine, type CommandInput, type CommandIo } from '../../../sr
 import { findKubeconfig } from '../../../src/cli/flags/cluster-flags.ts';
 import { isJson, outputFlags } from '../../../src/cli/flags/output-flags.ts';
 import { chooseTarget, viewFlags } from '../../../src/cli/flags/view-flags.ts';
-import { nameProgram } from '../../../src/cli/program-name.ts';
+import { adaptProgramName } from '../../../src/cli/program-name.ts';
 import { runCommandLine } from '../../../src/cli/run.ts';
 import { kubeconfigCredentials, type CredentialSource } from '#kube';
 import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
@@ -243,6 +243,6 @@ describe('the command line of kubectl', () => {
   it('keeps the name of the product, and commands that run in a pod or on a host', () => {
     const text =
       'lvs-operator is not installed. kubectl exec POD -- lvs-operator status; "lvs-operator doctor"';
-    assert.equal(nameProgram(text, { isPlugin: true }), text);
+    assert.equal(adaptProgramName(text, { isPlugin: true }), text);
   });
 });

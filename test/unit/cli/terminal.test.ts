@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { forPeople } from '../../../src/cli/format/terminal.ts';
+import { adaptToTerminal } from '../../../src/cli/format/terminal.ts';
 
 function print(text: string, terminal: object = {}, printsData = false): string {
   let printed = '';
   const out = (more: string) => (printed += more);
-  forPeople({ out, err: out, env: {}, isTerminal: true, ...terminal }, { printsData }).out(text);
+  adaptToTerminal({ out, err: out, env: {}, isTerminal: true, ...terminal }, { printsData }).out(text);
   return printed;
 }
 

@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import { parse } from 'yaml';
 import { nodeType, realServerType } from '#cluster';
 import { openControlSocket, type ControlSocket } from '../../../src/cli/process/control-socket.ts';
-import { answerWeightsQuestion } from '../../../src/cli/commands/weights-question.ts';
+import { handleControllerWeightsQuery } from '../../../src/cli/commands/weights-query.ts';
 import { Environment } from '../../apiserver/environment.ts';
 import type { Mapping } from '../../apiserver/objects.ts';
 import { PodMetrics } from '../../apiserver/pod-metrics.ts';
@@ -66,7 +66,7 @@ describe('lvs-operator weights explain', () => {
     });
     socket = await openControlSocket(
       controlDirectory,
-      (line) => answerWeightsQuestion(line, controller) ?? 'null',
+      (line) => handleControllerWeightsQuery(line, controller) ?? 'null',
     );
     await until('the slice has weights', async () => (await rig.endpoints('web')).length === 2);
     await until('the pool is heard', async () => (await inPod('--json')).code === 0);

@@ -70,13 +70,7 @@ export function formatConfiguration(
   settings: ProcessSettings,
   mark: string,
 ): string {
-  const {
-    socket,
-    uid,
-    maxConnections,
-    expectedConnections = maxConnections,
-    spareFiles: extraFiles = 0,
-  } = settings;
+  const { socket, uid, maxConnections, expectedConnections = maxConnections, extraFiles = 0 } = settings;
   const usesLua = needsLua(backends);
   return [
     '# lvs-operator writes this file. It is replaced at the next change of a route.',

@@ -67,7 +67,7 @@ export interface ProcessSettings {
    * The file descriptors beyond two for each connection, for HTTP/2 requests and for requests to authorization servers.
    * @default 0
    */
-  readonly spareFiles?: number | undefined;
+  readonly extraFiles?: number | undefined;
   /** The sockets to which old workers may still hand over connections. @default none */
   readonly recentSockets?: ReadonlySet<string>;
   /** The connection limit per client, which is an IPv4 address or an IPv6 /64. */

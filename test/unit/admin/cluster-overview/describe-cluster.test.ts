@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { apiVersion } from '#api';
 import { describeMissing } from '../../../../src/cli/commands/inspect-subject.ts';
 import { formatService } from '../../../../src/cli/format/format-inspect.ts';
-import { formatStatus, isClusterWell } from '../../../../src/cli/format/format-status.ts';
+import { formatStatus, isClusterHealthy } from '../../../../src/cli/format/format-status.ts';
 import { describeCluster } from '../../../../src/admin/cluster-overview/describe-cluster.ts';
 import type { ClusterObjects } from '../../../../src/admin/cluster-overview/read-cluster.ts';
 import {
@@ -211,7 +211,7 @@ describe('the overview of a cluster', () => {
       const overview = overviewOf(objects);
       const problems = overview.problems.map(({ severity, reason }) => `${severity} ${reason}`).join(', ');
       assert.equal(
-        `${isClusterWell(overview) ? 'well' : 'unwell'}; ${overview.services[0]?.state}; ${problems}`.trim(),
+        `${isClusterHealthy(overview) ? 'well' : 'unwell'}; ${overview.services[0]?.state}; ${problems}`.trim(),
         expected,
       );
     });

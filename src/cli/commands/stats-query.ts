@@ -3,8 +3,11 @@ import type { RunningDirector } from '#director';
 import { searchLimits, type ConnectionQuery, type StatsQuery } from '#overview';
 import type { RunningSwitch } from '#switch';
 
-/** @returns undefined if the line is not a request for live figures */
-export function answerStatsQuestion(
+/**
+ * Responds to `stats` and `connections` on the control socket of a director.
+ * @returns undefined if the line is not a request for live figures
+ */
+export function handleStatsQuery(
   line: string,
   director: Pick<RunningDirector, 'writeStats' | 'writeConnections'> | undefined,
 ): string | AsyncIterable<string> | undefined {
@@ -19,8 +22,11 @@ export function answerStatsQuestion(
   );
 }
 
-/** @returns undefined if the line is not a request for live figures */
-export function answerAsSwitch(
+/**
+ * Responds to `stats` on the control socket of an L7 switch.
+ * @returns undefined if the line is not a request for live figures
+ */
+export function handleSwitchStatsQuery(
   line: string,
   running: Pick<RunningSwitch, 'describe'>,
 ): AsyncIterable<string> | undefined {
@@ -40,8 +46,8 @@ async function* describeSwitch(
 
 function readSearch(line: string): ConnectionQuery | undefined {
   try {
-    const question: unknown = JSON.parse(line);
-    const query: unknown = isRecord(question) ? JSON.parse(String(question['connections'])) : undefined;
+    const request: unknown = JSON.parse(line);
+    const query: unknown = isRecord(request) ? JSON.parse(String(request['connections'])) : undefined;
     if (!isRecord(query)) return undefined;
     const { client, namespace, virtualServices, servers } = query;
     const bounded = (name: keyof typeof searchLimits): number =>
@@ -61,10 +67,12 @@ function readSearch(line: string): ConnectionQuery | undefined {
 
 function readQuery(line: string): StatsQuery | undefined {
   try {
-    const question: unknown = JSON.parse(line);
-    const stats = isRecord(question) ? question['stats'] : undefined;
+    const request: unknown = JSON.parse(line);
+    const stats = isRecord(request) ? request['stats'] : undefined;
     if (!isRecord(stats) || !Array.isArray(stats['focus'])) return undefined;
-    const detail = (['Statuses', 'Services', 'RealServers'] as const).find((one) => one === stats['detail']);
+    const detail = (['Statuses', 'Services', 'RealServers'] as const).find(
+      (name) => name === stats['detail'],
+    );
     return detail && { detail, focus: stats['focus'].map(String) };
   } catch {
     return undefined;

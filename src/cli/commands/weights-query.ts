@@ -3,7 +3,7 @@ import type { RunningDirector } from '#director';
 import type { WeightsExplanation } from '#weight-pools';
 
 /** A weights query, sent to the control socket of a controller or a standalone director. */
-export interface WeightsQuestion {
+export interface WeightsRequest {
   /** `namespace/name` of a VirtualService. */
   readonly weights: string;
 }
@@ -14,33 +14,36 @@ export type WeightsResponse =
   | { readonly isLeading: boolean; readonly isDirector?: true; readonly explanation?: never };
 
 /** @returns the response, or undefined if the line is not a weights query */
-export function answerWeightsQuestion(
+export function handleControllerWeightsQuery(
   line: string,
   controller: Pick<Controller, 'isLeading' | 'explainWeights'> | undefined,
 ): string | undefined {
   const key = readKey(line);
   if (key === undefined) return undefined;
   const explanation = controller?.explainWeights(key);
-  const answer: WeightsResponse =
+  const response: WeightsResponse =
     explanation === undefined ? { isLeading: controller?.isLeading === true } : { explanation };
-  return JSON.stringify(answer);
+  return JSON.stringify(response);
 }
 
 /** @returns undefined if the line is not a weights query, or if the director is part of a cluster */
-export function answerAsDirector(line: string, director: RunningDirector | undefined): string | undefined {
+export function handleDirectorWeightsQuery(
+  line: string,
+  director: RunningDirector | undefined,
+): string | undefined {
   const key = readKey(line);
   if (key === undefined || director?.local === undefined) return undefined;
   const explanation = director.local.explainWeights(key);
-  const answer: WeightsResponse =
+  const response: WeightsResponse =
     explanation === undefined ? { isLeading: false, isDirector: true } : { explanation };
-  return JSON.stringify(answer);
+  return JSON.stringify(response);
 }
 
 function readKey(line: string): string | undefined {
   try {
-    const question: unknown = JSON.parse(line);
-    if (typeof question !== 'object' || question === null || !('weights' in question)) return undefined;
-    return typeof question.weights === 'string' ? question.weights : undefined;
+    const request: unknown = JSON.parse(line);
+    if (typeof request !== 'object' || request === null || !('weights' in request)) return undefined;
+    return typeof request.weights === 'string' ? request.weights : undefined;
   } catch {
     return undefined;
   }
