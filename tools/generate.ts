@@ -9,6 +9,7 @@ import { renderChartDefinitions, renderDeployment } from './generate-chart.ts';
 import { renderChartDefaults, renderChartValues } from './generate-chart-values.ts';
 import { renderCustomResourceDefinitions } from './generate-crds.ts';
 import { renderErrorReference } from './generate-error-reference.ts';
+import { renderExitTable } from './generate-exit-table.ts';
 import { renderMetricsReference } from './generate-metrics-reference.ts';
 import { renderPerformancePlots } from './generate-performance-plots.ts';
 import { renderRbacReference } from './generate-rbac-reference.ts';
@@ -33,6 +34,7 @@ export function computeGeneratedFiles(): GeneratedFile[] {
     { path: 'docs/reference/api.md', content: renderApiReference() },
     { path: 'docs/reference/reasons.md', content: renderReasonsReference() },
     renderPacketPath(),
+    renderExitTable(),
     ...definitions,
     ...renderChartDefinitions(definitions),
     ...renderDeployment(definitions),

@@ -7,11 +7,12 @@ import path from 'node:path';
 import { locate } from './parts.ts';
 import { findImports, projectRoot, type SourceText } from './source-text.ts';
 
-/** The sub-folders of each folder, from the table in its README. A file imports only from its own folder and those above. */
+/** The sub-folders of each folder, from the first table in its README. A file imports only from its own folder and those above. */
 const foldersInOrder: ReadonlyMap<string, readonly string[]> = new Map(
   globSync('src/**/README.md', { cwd: projectRoot }).map((file) => {
     const text = readFileSync(path.join(projectRoot, file), 'utf8');
-    return [topFolderOf(file), [...text.matchAll(/^\| `([\w-]+)`/gm)].map(([, folder = '']) => folder)];
+    const [firstTable = ''] = text.split(/(?<=\|)\n\n/);
+    return [topFolderOf(file), [...firstTable.matchAll(/^\| `([\w-]+)`/gm)].map(([, folder = '']) => folder)];
   }),
 );
 
