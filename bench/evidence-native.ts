@@ -7,7 +7,7 @@ import { parseIpAddress } from '#base';
 import { assemble, drop } from '../src/kernel/capture/bpf.ts';
 import { openPacketRing, type PacketRing } from '../src/kernel/capture/packet-ring.ts';
 import { SampleBudget } from '../src/kernel/capture/sample-budget.ts';
-import { endpointOf, bucketCount, prepareFilter } from '../src/kernel/capture/sample-filter.ts';
+import { hashEndpoint, bucketCount, prepareFilter } from '../src/kernel/capture/sample-filter.ts';
 import { inNetns, loadLibc } from '#netlink';
 import { layOutNetwork } from '../test/lab/network.ts';
 import { labCommand, labRoot, provideLabRoot } from '../test/lab/root.ts';
@@ -31,7 +31,7 @@ const listeners = Array.from({ length: 1000 }, (_, at) => {
 });
 const budget = new SampleBudget();
 for (let at = 0; at < packetsPerSecond; at++)
-  budget.count(endpointOf(...endOf(at)), at % bucketCount, 'plain');
+  budget.count(hashEndpoint(...endOf(at)), at % bucketCount, 'plain');
 budget.adjust(1, []);
 
 const libc = loadLibc();

@@ -200,7 +200,7 @@ test('local routes and the paths to local pods are restored, until they are no l
   const [host, hardwareAddress] = [network.client, '02:4c:56:00:00:01'];
   const link = inNetns(loadLibc(), host.netnsPath, () => openHostNetwork());
   t.after(() => link.close());
-  const restore = () => inNetns(loadLibc(), host.netnsPath, () => link.guard.restore());
+  const restore = () => inNetns(loadLibc(), host.netnsPath, () => link.routingGuard.restore());
   const paths = new NodePathReconciler(link, new RecordingLogger());
   paths.keep(
     {

@@ -157,10 +157,10 @@ function describeFiles(release: string): void {
     context.mock.restoreAll();
     syncBuiltinESMExports();
     assert.ok(table.kind === 'Table', table.kind);
-    const { parts, sysctls, ...surroundings } = table.parse();
+    const { operationChunks, sysctls, ...surroundings } = table.parse();
     assert.deepEqual({ surroundings, sysctls: [...sysctls] }, head);
     const kernel = readFileSync(path.join(copy.path, 'ipvsadm.txt'), 'utf8').trimEnd().split('\n');
-    const weights = [...parts]
+    const weights = [...operationChunks]
       .flat()
       .map((one) => (one.type === 'addRealServer' ? String(one.config.weight) : 'service'));
     assert.deepEqual(

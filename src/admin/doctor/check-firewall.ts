@@ -23,7 +23,7 @@ export function checkFirewall(
   const firewallAnalysis = inspectFirewalls(firewalls, {
     ...interfaces,
     other,
-    isOpening: configuration.firewall === 'Manage',
+    passesCatchAlls: configuration.firewall === 'Manage',
   });
   if (servicePlans.length + claims.length === 0) {
     const restricting = Object.values(firewallAnalysis.findings)

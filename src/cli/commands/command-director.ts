@@ -1,4 +1,4 @@
-import { keepCompiledCode, restoreTable } from '#restart';
+import { enableCodeCache, restoreTable } from '#restart';
 import { requireOneOf, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { withPackagedPaths } from '../flags/packaged-paths.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
@@ -76,7 +76,7 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const restored = await withoutOptimizing(() =>
     restoreTable({ stateDirectory, origin, clock: systemClock }),
   );
-  keepCompiledCode(stateDirectory);
+  enableCodeCache(stateDirectory);
   const { serveAsDirector } = await import('./serve-as-director.ts');
   return serveAsDirector(input, io, { objectSource, origin, restored, stopped });
 }

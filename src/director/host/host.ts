@@ -265,11 +265,11 @@ export class Host implements HostWriter {
     const { link, failover, repairs } = this.#options;
     if (repairs === undefined || this.#isFirstCheck) return false;
     try {
-      const { addresses, routing } = link.guard.poll();
+      const { addresses, routing } = link.routingGuard.poll();
       this.#needsRoutingCheck ||= routing !== 'None';
       if (addresses.length > 0) failover?.restoreAddresses();
       if (routing === 'Likely' || (isDriftCheck && this.#needsRoutingCheck))
-        this.#needsRoutingCheck = !repairs.run(repairSubjects.routing, () => link.guard.restore());
+        this.#needsRoutingCheck = !repairs.run(repairSubjects.routing, () => link.routingGuard.restore());
       if (isDriftCheck) this.#failedRestore = undefined;
       return addresses.some((ip) => this.#conflicts.isBound(ip) && failover?.vips.has(ip) !== true);
     } catch (error) {

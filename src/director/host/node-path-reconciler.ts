@@ -31,7 +31,7 @@ export class NodePathReconciler {
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
   keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
-    this.#link.guard.keep('nodePaths', paths && (() => this.#create(paths)));
+    this.#link.routingGuard.keep('nodePaths', paths && (() => this.#create(paths)));
     if (paths === undefined || (paths === this.#created?.paths && links === this.#created.links)) return true;
     this.#created = { paths, links };
     if (coversNodePaths(this.#link.routes.listNodePaths(), paths)) return true;

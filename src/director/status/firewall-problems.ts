@@ -26,7 +26,7 @@ export function findFirewallProblems(
     caches.memo(inspectFirewalls, host.inputFirewalls, {
       uplinks,
       defaultDevices,
-      isOpening,
+      passesCatchAlls: isOpening,
       other: host.otherFirewalls,
     }),
   );

@@ -1,6 +1,9 @@
 import { isLittleEndianHost } from '#netlink';
 
-/** Classic BPF (include/uapi/linux/bpf_common.h and filter.h). A is the accumulator, X the index, and k the operand. */
+/**
+ * A small assembler for classic BPF (include/uapi/linux/bpf_common.h and filter.h). A is the accumulator, X the index
+ * register, k the operand, and M the scratch memory.
+ */
 const opcodes = {
   'A=k': 0x00,
   'A=metadata': 0x20,
@@ -53,7 +56,7 @@ export function when(test: Test, k: number, then: Code, otherwise: Code = []): C
   return [[test, k, undefined, other], ...then, ...skip, other, ...otherwise, end];
 }
 
-/** Runs the code for the value of A. */
+/** A `switch` on the accumulator: runs the code of the case that equals A, or else `otherwise`. */
 export function select(cases: readonly (readonly [number, Code])[], otherwise: Code): Code {
   const end = Symbol();
   return [...cases.flatMap(([k, code]) => when('A==k', k, [...code, ['goto', end]])), ...otherwise, end];
@@ -98,16 +101,16 @@ export function coverSpans(spans: readonly Span[], maxSpans: number): readonly S
 
 /** @returns an array of struct sock_filter @throws RangeError if a test skips more than 255 instructions */
 export function assemble(code: Code): Uint8Array {
-  const places = new Map<symbol | undefined, number>();
+  const labelPositions = new Map<symbol | undefined, number>();
   const instructions: Exclude<Line, symbol>[] = [];
   for (const line of [...code, exit, ['return', 0] as const]) {
-    if (typeof line === 'symbol') places.set(line, instructions.length);
+    if (typeof line === 'symbol') labelPositions.set(line, instructions.length);
     else instructions.push(line);
   }
   const program = Buffer.alloc(8 * instructions.length);
   const view = new DataView(program.buffer, program.byteOffset);
   for (const [at, [operation, k = 0, ifTrue, ifFalse]] of instructions.entries()) {
-    const distanceTo = (label: symbol | undefined): number => (places.get(label) ?? at + 1) - at - 1;
+    const distanceTo = (label: symbol | undefined): number => (labelPositions.get(label) ?? at + 1) - at - 1;
     view.setUint16(8 * at, opcodes[operation], isLittleEndianHost);
     program.writeUInt8(distanceTo(ifTrue), 8 * at + 2);
     program.writeUInt8(distanceTo(ifFalse), 8 * at + 3);

@@ -13,22 +13,23 @@ export interface SamplerOptions {
 export interface SampleRequest {
   /** The VIPs and ports to sample. The object should keep its identity while unchanged. */
   readonly scope: CaptureScope;
-  /** The VIPs and ports that deserve a larger sample, each as the number that `endpointOf` gives. */
+  /** The VIPs and ports that deserve a larger sample, each as the number that `hashEndpoint` gives. */
   readonly focus: readonly number[];
   /** Whether to capture outgoing packets too. Only they show the server of a connection, and its replies. */
   readonly hasOutgoing: boolean;
 }
 
-const adjustMs = 1000;
+/** How often the size of the sample is adapted to the traffic. */
+const adjustIntervalMs = 1000;
 const minPauseMs = 100;
-/** The pause is chosen so that this many frames wait, which leaves room for a burst. */
+/** The pause between two reads is chosen so that this many frames wait in the ring, which leaves room for a burst. */
 const wantedFrames = 1500;
 /** The pause grows slowly, because a lull between two bursts would otherwise let the ring overflow. */
 const pauseGrowth = 1.25;
 const reopenMs = 30_000;
 /**
- * An overload is reported once it has recurred for this long, without a pause of `calmMs` in which handshakes can be
- * followed.
+ * An overload is reported once it has recurred for this long. It must not have paused for `calmMs` meanwhile, because
+ * such a pause is long enough to follow handshakes.
  */
 const overloadMs = 15_000;
 const calmMs = 4000;
@@ -44,11 +45,12 @@ export class ConnectionSampler {
     | { readonly scope: CaptureScope; readonly compile: ReturnType<typeof prepareFilter>; selection?: string }
     | undefined;
   #overload = { firstMs: -Infinity, lastMs: -Infinity };
-  #pauseMs = adjustMs;
+  #pauseMs = adjustIntervalMs;
+  /** When the ring was last read, and when the budget was last adjusted. */
   #readMs = -Infinity;
   #adjustedMs = -Infinity;
 
-  /** @param onFlow gets each new connection, and returns whether to follow it until `forget` */
+  /** @param onFlow gets each new connection (flow), and returns whether to follow it until `forget` */
   constructor(options: SamplerOptions, onFlow: (flow: Flow) => boolean) {
     this.#options = options;
     this.#flows = new FlowTable(this.#budget, onFlow);
@@ -71,7 +73,7 @@ export class ConnectionSampler {
     this.#readMs = nowMs;
     if (request.scope.listeners.length === 0) this.close();
     else if (this.#ring === undefined) this.#open(nowMs);
-    if (this.#ring === undefined) return adjustMs;
+    if (this.#ring === undefined) return adjustIntervalMs;
     const offsetMs = nowMs - clock.wallMs();
     let lastMs = beforeMs;
     const { frames, lost } = this.#ring.read((frame) => {
@@ -80,20 +82,25 @@ export class ConnectionSampler {
     });
     if (lost > 0) this.#flows.interrupt(lastMs);
     // The sampler is overloaded if it has lost packets, has no room for a connection, or sees less than a quarter of
-    // the handshakes with servers.
+    // the handshakes with servers. The filter hashes those into `bucketCount` buckets, and passes the first `forwarded`
+    // ones.
     if (lost > 0 || this.#flows.isFull || this.#budget.selection.forwarded < bucketCount / 4) {
       const isNew = nowMs - this.#overload.lastMs >= calmMs;
       this.#overload = { firstMs: isNew ? nowMs : this.#overload.firstMs, lastMs: nowMs };
     }
-    if (lost > 0 || nowMs - this.#adjustedMs >= adjustMs) {
+    if (lost > 0 || nowMs - this.#adjustedMs >= adjustIntervalMs) {
       const missedMs = lost > 0 ? ((nowMs - beforeMs) * lost) / (frames + lost) : 0;
+      // The VIPs and ports whose clients repeat their SYNs get a larger sample too.
       const focus = new Set([...request.focus, ...this.#flows.repeats.choose(nowMs)]);
       this.#budget.adjust(Math.max(1, nowMs - this.#adjustedMs - missedMs) / 1000, [...focus]);
       this.#adjustedMs = nowMs;
     }
-    this.#apply(this.#ring, request, nowMs);
-    const fittingMs = ((nowMs - beforeMs) * wantedFrames) / (frames + 1);
-    this.#pauseMs = Math.max(minPauseMs, Math.min(adjustMs, fittingMs, pauseGrowth * this.#pauseMs));
+    this.#applyFilter(this.#ring, request, nowMs);
+    const idealPauseMs = ((nowMs - beforeMs) * wantedFrames) / (frames + 1);
+    this.#pauseMs = Math.max(
+      minPauseMs,
+      Math.min(adjustIntervalMs, idealPauseMs, pauseGrowth * this.#pauseMs),
+    );
     return this.#pauseMs;
   }
 
@@ -115,12 +122,12 @@ export class ConnectionSampler {
     this.#ring = typeof opened === 'string' ? undefined : opened;
   }
 
-  #apply(ring: PacketRing, { scope, hasOutgoing }: SampleRequest, nowMs: number): void {
+  #applyFilter(ring: PacketRing, { scope, hasOutgoing }: SampleRequest, nowMs: number): void {
     if (this.#filter?.scope !== scope) this.#filter = { scope, compile: prepareFilter(scope) };
     const { selection } = this.#budget;
-    const text = JSON.stringify([selection, [...selection.endpoints], hasOutgoing]);
-    if (text === this.#filter.selection) return;
-    this.#filter.selection = text;
+    const selectionKey = JSON.stringify([selection, [...selection.endpoints], hasOutgoing]);
+    if (selectionKey === this.#filter.selection) return;
+    this.#filter.selection = selectionKey;
     const failure = ring.setFilter(this.#filter.compile(selection));
     ring.setOutgoing(hasOutgoing);
     this.#flows.hasOutgoing = hasOutgoing;

@@ -2,7 +2,7 @@ import type { IpAddress } from '#base';
 import type { Frame } from './packet-ring.ts';
 import { minRepeatMs, SynRepeatWatch } from './repeat-watch.ts';
 import { limitsOf, type SampleBudget } from './sample-budget.ts';
-import { endpointOf, bucketOf, bucketCount } from './sample-filter.ts';
+import { hashEndpoint, bucketOf, bucketCount } from './sample-filter.ts';
 import { decodeAddress, decodeSegment, type Segment } from './segment.ts';
 import { ACK, FIN, RST, SYN } from './uapi.ts';
 
@@ -15,7 +15,10 @@ class FlowState {
   readonly client: IpAddress;
   readonly vip: IpAddress;
   readonly port: number;
-  /** The VIP and port as one number (`endpointOf`). `clientEndpoint` is the same for the client. */
+  /**
+   * An *endpoint* is an address and a port, hashed into one number. This is that of the VIP, and `clientEndpoint` that
+   * of the client.
+   */
   readonly endpoint: number;
   readonly clientEndpoint: number;
   readonly lacksTcpOptions: boolean;
@@ -27,8 +30,8 @@ class FlowState {
   weight = 1;
 
   /**
-   * Until when the sample has had all of the connection's packets with SYN, FIN or RST, and (`plainSeenMs`) all its
-   * other packets. After that time, the absence of such a packet means nothing.
+   * Until when the sample has had all of the connection's *control* packets (with SYN, FIN or RST), and until when all
+   * its *plain* packets (the rest). After that time, the absence of such a packet means nothing.
    */
   controlSeenMs = never;
   plainSeenMs = never;
@@ -39,7 +42,8 @@ class FlowState {
   forwardedTo: { readonly ip: IpAddress; readonly port: number; readonly mac: number } | undefined;
   isSynRepeated = false;
   /**
-   * How far the server's reply to the SYN has come: it has `arrived` at this host, or has `passed` on to the client.
+   * What has become of the server's reply to the SYN. It has `refused` the connection, or its SYN-ACK has `arrived` at
+   * this host, or has `passed` on to the client.
    */
   reply: 'none' | 'refused' | 'arrived' | 'passed' = 'none';
   /** Whether the refusal is an ICMP error. */
@@ -53,18 +57,21 @@ class FlowState {
   clientEndMs: number | undefined;
   serverEndMs: number | undefined;
   requestBytes = 0;
-  /** What the server has sent, and what the client has acknowledged. Both count a FIN as a byte. */
+  /**
+   * `responseBytes` is what the server has sent, and `receivedBytes` what the client has acknowledged. Both count a FIN
+   * as a byte.
+   */
   responseBytes = 0;
   receivedBytes = 0;
   hasServerFin = false;
 
   constructor(frame: Frame, syn: Segment, startMs: number) {
     this.protocol = syn.protocol;
-    this.client = decodeAddress(frame, syn.ip, 'source');
-    this.vip = decodeAddress(frame, syn.ip, 'destination');
+    this.client = decodeAddress(frame, syn.ipOffset, 'source');
+    this.vip = decodeAddress(frame, syn.ipOffset, 'destination');
     this.port = syn.destinationPort;
-    this.endpoint = endpointOf(syn.destination, syn.destinationPort);
-    this.clientEndpoint = endpointOf(syn.source, syn.sourcePort);
+    this.endpoint = hashEndpoint(syn.destination, syn.destinationPort);
+    this.clientEndpoint = hashEndpoint(syn.source, syn.sourcePort);
     this.lacksTcpOptions = syn.lacksTcpOptions;
     this.startMs = startMs;
     this.clientSeq = syn.seq;
@@ -78,8 +85,13 @@ export type Flow = Readonly<FlowState>;
 const lastResponseMs = 1000;
 const maxFlows = 50_000;
 
-/** Follows connections through the packets that the filter has selected. */
+/**
+ * Follows connections through the packets that the kernel's filter has selected. The filter hashes each connection into
+ * a numbered *bucket*, and passes its packets if that number is below a limit. Each endpoint may have its own limits
+ * for control and plain packets, and `others` has those of the rest.
+ */
 export class FlowTable {
+  // Whether outgoing packets are captured too.
   hasOutgoing = false;
   readonly repeats = new SynRepeatWatch();
   readonly #budget: SampleBudget;
@@ -104,10 +116,10 @@ export class FlowTable {
     const { flags } = segment;
     if (segment.isInError || flags === (isOutgoing ? SYN : SYN | ACK))
       return this.#addHandshake(frame, segment);
-    const from = endpointOf(segment.source, segment.sourcePort);
-    const to = endpointOf(segment.destination, segment.destinationPort);
-    const client = isOutgoing ? to : from;
-    const endpoint = isOutgoing ? from : to;
+    const sourceEndpoint = hashEndpoint(segment.source, segment.sourcePort);
+    const destinationEndpoint = hashEndpoint(segment.destination, segment.destinationPort);
+    const client = isOutgoing ? destinationEndpoint : sourceEndpoint;
+    const endpoint = isOutgoing ? sourceEndpoint : destinationEndpoint;
     const { endpoints, others } = this.#budget.selection;
     // A SYN outside the sample has passed the filter only so that repeated SYNs can be counted.
     if (flags === SYN && bucketOf(client) >= others.control && !endpoints.has(endpoint))
@@ -145,6 +157,7 @@ export class FlowTable {
     const bucket = bucketOf(flow.clientEndpoint);
     if (bucket >= control || (flow.isForwardingSeen && !this.hasOutgoing))
       endObservation(flow, 'controlSeenMs', atMs);
+    // `muted` lists the buckets of bulk transfers, whose plain packets never pass.
     if (bucket >= plain || selection.muted.includes(bucket)) endObservation(flow, 'plainSeenMs', atMs);
   }
 
@@ -158,6 +171,10 @@ export class FlowTable {
     this.#handshakes.set(flow.clientSeq, flow);
   }
 
+  /**
+   * Notes a packet of the handshake between this host and a server, or an ICMP error about it. NAT changes its
+   * addresses, so its connection is found by the client's sequence number.
+   */
   #addHandshake(frame: Frame, { seq, ack, isInError, destinationPort }: Segment): void {
     this.#budget.countForwarded();
     const flow = this.#handshakes.get(frame.isOutgoing ? seq : (ack - 1) | 0);
@@ -168,8 +185,8 @@ export class FlowTable {
       flow.reply = 'arrived';
       flow.serverSeq = seq;
     } else if (flow.isForwardingSeen)
-      // Only a connection that was chosen for it records its server. Otherwise a repeated SYN would bring only failing
-      // connections into a server's sample.
+      // The server is recorded only if the connection's first SYN was in the sample of forwarded packets. Otherwise
+      // repeated SYNs would bring only failing connections into a server's sample.
       flow.forwardedTo ??= {
         ip: decodeAddress(frame, frame.network, 'destination'),
         port: destinationPort,
@@ -183,8 +200,8 @@ function keyOf(client: number, endpoint: number): number {
 }
 
 /** Notes that packets of this kind may be missed from `atMs` on. */
-function endObservation(flow: FlowState, view: 'controlSeenMs' | 'plainSeenMs', atMs: number): void {
-  flow[view] = Math.max(0, Math.min(flow[view], Math.round(atMs - flow.startMs)));
+function endObservation(flow: FlowState, field: 'controlSeenMs' | 'plainSeenMs', atMs: number): void {
+  flow[field] = Math.max(0, Math.min(flow[field], Math.round(atMs - flow.startMs)));
 }
 
 function followClient(flow: FlowState, { flags, seq, ack, dataBytes }: Segment, ageMs: number): void {

@@ -19,14 +19,19 @@ export interface Frame {
 
 /** A packet socket for all interfaces, which is read without system calls (packet_mmap.rst of Linux). */
 export interface PacketRing {
-  /** @returns what has failed */
+  /**
+   * Attaches a classic BPF program.
+   * @returns a description of the failure, or undefined on success
+   */
   setFilter(program: Uint8Array): string | undefined;
   /**
    * Whether to capture outgoing packets. The kernel clones each before it runs the filter, so they cost more than
    * incoming ones.
    */
   setOutgoing(isWanted: boolean): void;
-  /** Reads the waiting frames, and counts the packets that found no room behind them. */
+  /**
+   * Reads the waiting frames. `lost` is the number of packets that the kernel has dropped because the ring was full.
+   */
   read(onFrame: (frame: Frame) => void): { readonly frames: number; readonly lost: number };
   /** The ring must not be used afterwards. */
   close(): void;
@@ -34,15 +39,15 @@ export interface PacketRing {
 
 export const frameBytes = 256;
 const frameCount = 8192;
-/** The largest page size. */
+/** The size of a block of the ring. It must be a multiple of the page size, and this is the largest one. */
 const blockBytes = 65_536;
 const ringBytes = frameBytes * frameCount;
 
 /** Opens a ring that receives nothing until it has a filter. @returns the ring, or a text that says what has failed */
 export function openPacketRing(libc: Libc): PacketRing | string {
-  const failed = (operation: string): string => `${operation}: ${formatErrno(libc.errno())}`;
+  const describeFailure = (operation: string): string => `${operation}: ${formatErrno(libc.errno())}`;
   const fd = libc.socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
-  if (fd < 0) return failed('socket AF_PACKET');
+  if (fd < 0) return describeFailure('socket AF_PACKET');
   const set = (option: number, ...values: number[]): boolean =>
     libc.setsockopt(fd, uapi.SOL_PACKET, option, toBytes(values), 4 * values.length) === 0;
   const address = new DataView(new ArrayBuffer(20));
@@ -55,13 +60,14 @@ export function openPacketRing(libc: Libc): PacketRing | string {
     libc.bind(fd, new Uint8Array(address.buffer), address.byteLength) === 0;
   const mapping = isSetUp ? libc.mapShared(fd, ringBytes) : undefined;
   if (mapping === undefined) {
-    const problem = failed('packet ring');
+    const problem = describeFailure('packet ring');
     libc.close(fd);
     return problem;
   }
-  const readFrames = openFrames(mapping.memory);
+  const readFrames = makeFrameReader(mapping.memory);
   return {
-    setFilter: (program) => (libc.attachFilter(fd, program) === 0 ? undefined : failed('SO_ATTACH_FILTER')),
+    setFilter: (program) =>
+      libc.attachFilter(fd, program) === 0 ? undefined : describeFailure('SO_ATTACH_FILTER'),
     setOutgoing: (isWanted) => void set(uapi.PACKET_IGNORE_OUTGOING, Number(!isWanted)),
     read: (onFrame) => {
       const frames = readFrames(onFrame);
@@ -89,7 +95,7 @@ function toBytes(values: readonly number[]): Uint8Array {
 }
 
 /** Each frame begins with a struct tpacket2_hdr and a struct sockaddr_ll. */
-function openFrames(memory: ArrayBuffer): (onFrame: (frame: Frame) => void) => number {
+function makeFrameReader(memory: ArrayBuffer): (onFrame: (frame: Frame) => void) => number {
   const [bytes, words, view] = [Buffer.from(memory), new Int32Array(memory), new DataView(memory)];
   let at = 0;
   const u16 = (offset: number): number => view.getUint16(at + offset, isLittleEndianHost);

@@ -5,9 +5,10 @@ import { bucketOf, bucketCount } from './sample-filter.ts';
  * sooner than a client repeats it.
  */
 export const minRepeatMs = 200;
-const maxChosen = 12;
-/** How long an endpoint is sampled closely: long enough for a server with one client a second to fail again. */
+const maxChosenEndpoints = 12;
+/** How long a chosen endpoint gets a larger sample: long enough for a server with one client a second to fail again. */
 const chosenMs = 10_000;
+/** The factor by which the repeats of an endpoint fade while it waits for its turn. */
 const decay = 0.75;
 
 /**
@@ -15,16 +16,16 @@ const decay = 0.75;
  * following a connection, so it can cover the connections that the sample leaves out under load.
  */
 export class SynRepeatWatch {
-  /** For each hash bucket, the last SYN and its time. */
+  /** For each hash bucket, the last SYN and its time, in two adjacent elements. */
   readonly #syns = new Int32Array(2 * bucketCount);
-  readonly #scores = new Map<number, number>();
+  readonly #repeatCounts = new Map<number, number>();
   readonly #chosenAtMs = new Map<number, number>();
 
   /** @param syn 32 bits that identify the SYN */
   add(endpoint: number, syn: number, atMs: number): void {
     const at = 2 * bucketOf(syn);
     if (this.#syns[at] === syn && ((atMs - (this.#syns[at + 1] ?? 0)) | 0) >= minRepeatMs)
-      this.#scores.set(endpoint, (this.#scores.get(endpoint) ?? 0) + 1);
+      this.#repeatCounts.set(endpoint, (this.#repeatCounts.get(endpoint) ?? 0) + 1);
     this.#syns[at] = syn;
     this.#syns[at + 1] = atMs;
   }
@@ -33,11 +34,11 @@ export class SynRepeatWatch {
   choose(nowMs: number): readonly number[] {
     for (const [endpoint, atMs] of this.#chosenAtMs)
       if (nowMs - atMs >= chosenMs) this.#chosenAtMs.delete(endpoint);
-    for (const [endpoint, score] of [...this.#scores].toSorted(([, a], [, b]) => b - a)) {
-      const hasRoom = this.#chosenAtMs.size < maxChosen;
+    for (const [endpoint, score] of [...this.#repeatCounts].toSorted(([, a], [, b]) => b - a)) {
+      const hasRoom = this.#chosenAtMs.size < maxChosenEndpoints;
       if (hasRoom) this.#chosenAtMs.set(endpoint, nowMs);
-      if (hasRoom || score < 0.5) this.#scores.delete(endpoint);
-      else this.#scores.set(endpoint, decay * score);
+      if (hasRoom || score < 0.5) this.#repeatCounts.delete(endpoint);
+      else this.#repeatCounts.set(endpoint, decay * score);
     }
     return [...this.#chosenAtMs.keys()];
   }

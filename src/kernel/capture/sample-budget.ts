@@ -2,8 +2,9 @@ import { bucketCount, type BucketLimits, type SampleSelection } from './sample-f
 
 /**
  * An *endpoint* is a VIP and port, as one number. `control` packets have SYN, FIN or RST, and `plain` ones are the
- * rest. A connection is sampled if its hash bucket is below the limit of its endpoint, so a lower limit thins the
- * sample.
+ * rest. Each connection is hashed into one of `bucketCount` buckets. It is sampled if that number is below the limit of
+ * its endpoint, so a lower limit thins the sample. `forwarded` is the limit for handshakes with servers, and `muted`
+ * lists the buckets of bulk transfers, whose plain packets never pass.
  */
 type Counts = Record<keyof BucketLimits, number>;
 
@@ -13,11 +14,11 @@ type Counts = Record<keyof BucketLimits, number>;
  */
 const groupBudget: Counts = { control: 1500, plain: 3000 };
 /**
- * The budget of the other endpoints once their sample is thinned. The rest goes to the SYNs that pass only for the
- * `SynRepeatWatch`.
+ * The budget of all other endpoints together, once their sample is thinned. The rest of their group's budget goes to
+ * the SYNs that pass only so that `SynRepeatWatch` can count repeats.
  */
 const thinnedBudget: Counts = { ...groupBudget, control: 1000 };
-/** More connections of one endpoint would tell nothing new. */
+/** The budget of a single endpoint, in packets a second. A larger sample of it would show nothing new. */
 const endpointBudget: Counts = { control: 400, plain: 3000 };
 /** Packets a second of the handshakes between this host and the servers. */
 const forwardedBudget = 10_000;
@@ -44,7 +45,10 @@ export class SampleBudget {
   readonly #counts = new Map<number, Counts>();
   readonly #countsByBucket = new Map<number, number>();
   #forwardedCount = 0;
-  /** Estimated packets a second before the filter, for the parts of `selection`. */
+  /**
+   * The estimated packets a second before the filter: of each endpoint with its own limits, of all others, and of the
+   * handshakes with servers.
+   */
   #rates = new Map<number, Counts>();
   #otherRates: Counts = { control: 0, plain: 0 };
   #forwardedRate = 0;
@@ -60,13 +64,17 @@ export class SampleBudget {
     this.#forwardedCount++;
   }
 
-  /** @param seconds for how long packets were counted @param focus endpoints, the most urgent first */
+  /**
+   * Computes a new `selection` from the packets that were counted.
+   * @param seconds for how long packets were counted
+   * @param focus the endpoints to sample closely, the most urgent first
+   */
   adjust(seconds: number, focus: readonly number[]): void {
     const rates = this.#estimate(seconds);
     const inFocus = focus.slice(0, maxInFocus);
     const busy = [...rates]
-      .filter(([endpoint, rate]) => loadOf(rate) > 1 / maxBusy && !inFocus.includes(endpoint))
-      .toSorted(([, a], [, b]) => loadOf(b) - loadOf(a))
+      .filter(([endpoint, rate]) => shareOfBudget(rate) > 1 / maxBusy && !inFocus.includes(endpoint))
+      .toSorted(([, a], [, b]) => shareOfBudget(b) - shareOfBudget(a))
       .slice(0, maxBusy)
       .map(([endpoint]) => endpoint);
     const endpoints = new Map<number, BucketLimits>();
@@ -128,7 +136,7 @@ function mapKinds(valueOf: (kind: keyof BucketLimits) => number): Counts {
   return { control: valueOf('control'), plain: valueOf('plain') };
 }
 
-function loadOf({ control, plain }: Counts): number {
+function shareOfBudget({ control, plain }: Counts): number {
   return Math.max(control / groupBudget.control, plain / groupBudget.plain);
 }
 
@@ -137,7 +145,10 @@ function fitLimits(rate: Counts, budget: Counts): BucketLimits {
   return { control, plain: Math.min(control, fitLimit(rate.plain, budget.plain)) };
 }
 
-/** Powers of two keep the filter the same while traffic varies a little. */
+/**
+ * Returns the bucket limit that keeps this rate within the budget. It is a power of two, so that the filter stays the
+ * same while traffic varies a little.
+ */
 function fitLimit(rate: number, budget: number): number {
   return rate <= budget ? bucketCount : Math.max(1, bucketCount / 2 ** Math.ceil(Math.log2(rate / budget)));
 }

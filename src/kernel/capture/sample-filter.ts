@@ -3,7 +3,7 @@ import { assemble, coverSpans, drop, dropIf, select, when, type Code, type Span 
 import { frameBytes } from './packet-ring.ts';
 import * as uapi from './uapi.ts';
 
-/** What clients connect to. The filter may let more pass. */
+/** The addresses and ports that clients connect to. The BPF filter may let more pass, because it merges ranges. */
 export interface CaptureScope {
   /** An undefined address stands for all. */
   readonly listeners: readonly {
@@ -11,6 +11,7 @@ export interface CaptureScope {
     readonly port: number;
     readonly endPort: number;
   }[];
+  /** The UDP ports of GUE tunnels to real servers, whose inner headers the filter reads. */
   readonly guePorts: readonly number[];
 }
 
@@ -27,7 +28,7 @@ export const bucketCount = 0x8000;
 export type BucketLimits = Readonly<Record<'control' | 'plain', number>>;
 
 export interface SampleSelection {
-  /** The limits of single VIPs and ports, by `endpointOf`. `others` applies to the rest. */
+  /** The limits of single *endpoints* (a VIP and port), by `hashEndpoint`. `others` applies to the rest. */
   readonly endpoints: ReadonlyMap<number, BucketLimits>;
   readonly others: BucketLimits;
   /** The buckets of bulk transfers, whose plain packets never pass. */
@@ -48,7 +49,7 @@ const synFactor = 8;
 const multiplier = 0x9e37_79b1;
 
 /** Hashes an address and a port into one number, as the filter does. */
-export function endpointOf(address: number, port: number): number {
+export function hashEndpoint(address: number, port: number): number {
   return (Math.imul(address, multiplier) + port) | 0;
 }
 
@@ -170,10 +171,10 @@ function readHeaders(guePorts: readonly Span[]): Code {
 }
 
 /**
- * Keeps or drops the packets of handshakes with servers. For all other packets, it stores the client as the source,
- * whatever their direction.
+ * Keeps or drops the packets of handshakes with servers, by their bucket limit `forwarded`. For all other packets, it
+ * stores the client as the source, whatever their direction.
  */
-function orient(forwarded: number): Code {
+function normalizeDirection(forwarded: number): Code {
   const decide: Code = [...hashToBucket, ...when('A>=k', forwarded, drop), ...keep];
   const incoming: Code = [
     ['A=M[k]', flags],
@@ -203,6 +204,10 @@ function orient(forwarded: number): Code {
   ];
 }
 
+/**
+ * Keeps a packet if its connection's bucket is below the limit. Both limits of its endpoint are loaded into X: the one
+ * for control packets in the upper half, and the one for plain packets in the lower.
+ */
 function sample({ endpoints, others, muted }: SampleSelection): Code {
   const endpoint = (address: number, port: number): Code => [
     ['A=M[k]', address],
@@ -210,7 +215,7 @@ function sample({ endpoints, others, muted }: SampleSelection): Code {
     ['X=M[k]', port],
     ['A+=X'],
   ];
-  const load = ({ control, plain }: BucketLimits): Code => [['X=k', control * 0x1_0000 + plain]];
+  const loadLimits = ({ control, plain }: BucketLimits): Code => [['X=k', control * 0x1_0000 + plain]];
   const decideSyn: Code = [['A=M[k]', bucket], ...when('A>=k', synFactor * others.control, drop), ...keep];
   const dropAboveLimit: Code = [['X=M[k]', bucket], ...when('A>X', 0, [], drop)];
   return [
@@ -219,8 +224,8 @@ function sample({ endpoints, others, muted }: SampleSelection): Code {
     ['M[k]=A', bucket],
     ...endpoint(destination, destinationPort),
     ...select(
-      [...endpoints].map(([key, limits]) => [key, load(limits)]),
-      [['A=M[k]', flags], ...when('A==k', uapi.SYN, decideSyn), ...load(others)],
+      [...endpoints].map(([key, limits]) => [key, loadLimits(limits)]),
+      [['A=M[k]', flags], ...when('A==k', uapi.SYN, decideSyn), ...loadLimits(others)],
     ),
     ['A=M[k]', flags],
     ...when('A&k', uapi.SYN | uapi.FIN | uapi.RST, [['A=X'], ['A>>=k', 16], ...dropAboveLimit, ...keep]),
@@ -239,14 +244,17 @@ function sample({ endpoints, others, muted }: SampleSelection): Code {
   ];
 }
 
-/** Returns the compiler of filters for a scope. Two filters fit into a `net.core.optmem_max` of 20 KiB. */
+/**
+ * Returns a function that compiles the BPF filter of a selection, for this scope. The filter is small enough that the
+ * old and the new one together fit into a `net.core.optmem_max` of 20 KiB.
+ */
 export function prepareFilter({
   listeners,
   guePorts,
 }: CaptureScope): (selection: SampleSelection) => Uint8Array {
   const addresses = listeners.map(({ vip }): Span => {
-    const last = vip && Buffer.from(ipToBytes(vip).subarray(-4)).readUInt32BE();
-    return [last ?? 0, last ?? 0xffff_ffff];
+    const low32Bits = vip && Buffer.from(ipToBytes(vip).subarray(-4)).readUInt32BE();
+    return [low32Bits ?? 0, low32Bits ?? 0xffff_ffff];
   });
   const headers = readHeaders(
     coverSpans(
@@ -267,5 +275,5 @@ export function prepareFilter({
     ),
   ];
   return (selection) =>
-    assemble([...headers, ...orient(selection.forwarded), ...inScope, ...sample(selection)]);
+    assemble([...headers, ...normalizeDirection(selection.forwarded), ...inScope, ...sample(selection)]);
 }

@@ -6,7 +6,7 @@ import * as uapi from './uapi.ts';
 export interface Segment {
   readonly protocol: 'TCP' | 'SCTP';
   /** The offset of its IP header, which is not the first one in a tunnel or an ICMP error. */
-  readonly ip: number;
+  readonly ipOffset: number;
   readonly source: number;
   readonly destination: number;
   readonly sourcePort: number;
@@ -22,30 +22,34 @@ export interface Segment {
 }
 
 /** @returns undefined for other protocols, and for packets that are too short */
-export function decodeSegment(frame: Frame, ip = frame.network, isInError = false): Segment | undefined {
+export function decodeSegment(
+  frame: Frame,
+  ipOffset = frame.network,
+  isInError = false,
+): Segment | undefined {
   const { bytes, end } = frame;
-  if (ip + 28 > end) return undefined;
-  const isIpv6 = isIpv6At(bytes, ip);
-  const at = ip + (isIpv6 ? 40 : 4 * (bytes.readUInt8(ip) & 0xf));
+  if (ipOffset + 28 > end) return undefined;
+  const isIpv6 = isIpv6At(bytes, ipOffset);
+  const at = ipOffset + (isIpv6 ? 40 : 4 * (bytes.readUInt8(ipOffset) & 0xf));
   // The shortest packet is an SCTP ABORT.
   if (at + 16 > end) return undefined;
-  const protocol = bytes.readUInt8(ip + (isIpv6 ? 6 : 9));
+  const protocol = bytes.readUInt8(ipOffset + (isIpv6 ? 6 : 9));
   const isTcp = protocol === uapi.IPPROTO_TCP;
   if (!isTcp && protocol !== uapi.IPPROTO_SCTP) {
-    if (ip !== frame.network || at === ip) return undefined;
+    if (ipOffset !== frame.network || at === ipOffset) return undefined;
     return protocol === uapi.IPPROTO_ICMP || protocol === uapi.IPPROTO_ICMPV6
       ? decodeSegment(frame, at + 8, true)
       : decodeSegment(frame, at + tunnelHeaderBytes(protocol, bytes, at));
   }
   const headerBytes = 4 * (bytes.readUInt8(at + 12) >> 4);
-  const statedBytes = bytes.readUInt16BE(ip + (isIpv6 ? 4 : 2));
+  const statedBytes = bytes.readUInt16BE(ipOffset + (isIpv6 ? 4 : 2));
   // Ethernet pads short packets, and merged packets above 64 KiB state no length.
   const length = statedBytes === 0 ? frame.length : statedBytes + (isIpv6 ? 40 : 0);
   return {
     protocol: isTcp ? 'TCP' : 'SCTP',
-    ip,
-    source: bytes.readInt32BE(ip + (isIpv6 ? 20 : 12)),
-    destination: bytes.readInt32BE(ip + (isIpv6 ? 36 : 16)),
+    ipOffset,
+    source: bytes.readInt32BE(ipOffset + (isIpv6 ? 20 : 12)),
+    destination: bytes.readInt32BE(ipOffset + (isIpv6 ? 36 : 16)),
     sourcePort: bytes.readUInt16BE(at),
     destinationPort: bytes.readUInt16BE(at + 2),
     flags: isTcp
@@ -54,7 +58,7 @@ export function decodeSegment(frame: Frame, ip = frame.network, isInError = fals
     // An INIT ACK repeats the tag of its INIT, as a SYN-ACK acknowledges the sequence number of its SYN.
     seq: bytes.readInt32BE(at + (isTcp || at + 20 > end ? 4 : 16)),
     ack: isTcp ? bytes.readInt32BE(at + 8) : (bytes.readInt32BE(at + 4) + 1) | 0,
-    dataBytes: isTcp ? length - (at - ip) - headerBytes : 0,
+    dataBytes: isTcp ? length - (at - ipOffset) - headerBytes : 0,
     lacksTcpOptions: isTcp && headerBytes < 28,
     isInError,
   };
@@ -71,8 +75,8 @@ function isIpv6At(bytes: Buffer, ip: number): boolean {
 }
 
 /** @param ip the offset of an IP header */
-export function decodeAddress({ bytes }: Frame, ip: number, end: 'source' | 'destination'): IpAddress {
+export function decodeAddress({ bytes }: Frame, ip: number, side: 'source' | 'destination'): IpAddress {
   const length = isIpv6At(bytes, ip) ? 16 : 4;
-  const at = ip + (length === 16 ? 8 : 12) + (end === 'source' ? 0 : length);
+  const at = ip + (length === 16 ? 8 : 12) + (side === 'source' ? 0 : length);
   return ipFromBytes(bytes.subarray(at, at + length));
 }

@@ -12,6 +12,9 @@ interface Interfaces {
   readonly defaultDevices: Readonly<Record<IpFamily, readonly string[]>>;
 }
 
+/**
+ * A finding names the addresses and ports whose clients a firewall treats otherwise than its owner probably expects.
+ */
 interface LocatedFinding extends Finding {
   /** Set if the firewall is in the backend that the director does not use. */
   readonly otherBackend?: OtherFirewalls['backend'];
@@ -26,26 +29,29 @@ interface FirewallContext extends Interfaces {
    * Whether the director lets clients pass the firewall's catch-alls: its rules that deny whatever earlier rules have
    * left.
    */
-  readonly isOpening: boolean;
+  readonly passesCatchAlls: boolean;
   /** The firewalls in the iptables backend (legacy or nft) that the director does not use. */
   readonly other?: OtherFirewalls | undefined;
 }
 
 export function inspectFirewalls(
   firewalls: InputFirewalls,
-  { uplinks, defaultDevices, isOpening, other }: FirewallContext,
+  { uplinks, defaultDevices, passesCatchAlls, other }: FirewallContext,
 ): FirewallReport {
   const list = (family: IpFamily): readonly LocatedFinding[] => {
     const devices = [...new Set([...defaultDevices[family], ...uplinks.map(({ name }) => name)])];
-    const walk = (firewall: InputFirewalls[IpFamily], opens: boolean): readonly Finding[] =>
+    const listForFirewall = (
+      firewall: InputFirewalls[IpFamily],
+      passesCatchAlls: boolean,
+    ): readonly Finding[] =>
       firewall === undefined
         ? []
-        : devices.flatMap((device) => listFindings({ firewall, device, isOpening: opens }));
+        : devices.flatMap((device) => listFindings({ firewall, device, passesCatchAlls }));
     return [
-      ...walk(firewalls[family], isOpening),
+      ...listForFirewall(firewalls[family], passesCatchAlls),
       ...(other === undefined
         ? []
-        : walk(other.firewalls[family], false).map((finding) => ({
+        : listForFirewall(other.firewalls[family], false).map((finding) => ({
             ...finding,
             otherBackend: other.backend,
           }))),
@@ -58,7 +64,10 @@ export interface FirewallWarning extends Problem {
   readonly remedy: string;
 }
 
-/** @param table as nft names it */
+/**
+ * Warns of a table with a native rule: one that was written with nft, and that iptables cannot print.
+ * @param table its name as nft writes it, such as "ip filter"
+ */
 export function warnOfUnreadableTable(table: string): FirewallWarning {
   return {
     reason: 'TableUnreadable',
@@ -89,7 +98,7 @@ export function warnOfFirewall(
 ): readonly FirewallWarning[] {
   const affected = spans
     .flatMap((span) => listAffected(report, span))
-    .filter(({ finding }) => !hasSourceRanges || denies(finding));
+    .filter(({ finding }) => !hasSourceRanges || isDenying(finding));
   const groups = Map.groupBy(affected, ({ finding }) => `${finding.reason} ${finding.otherBackend}`);
   return [...groups.values()].flatMap((group) =>
     group[0] === undefined
@@ -98,7 +107,7 @@ export function warnOfFirewall(
   );
 }
 
-const denies = ({ reason }: Finding): boolean =>
+const isDenying = ({ reason }: Finding): boolean =>
   reason === 'FirewallClosed' || reason === 'FirewallRestricts';
 
 function listAffected(
@@ -119,11 +128,13 @@ function listAffected(
       })),
     );
   const onPath = findAffected(findings[family].filter(isOnPath));
+  // `FirewallPassed` is only advice: the firewall would deny all clients, but the director lets them pass. Unless the
+  // VIP's own interface has a graver finding, the findings of other interfaces that concern all VIPs are added.
   if (onPath.some(({ finding }) => finding.reason !== 'FirewallPassed')) return onPath;
   return [...onPath, ...findAffected(findings[family].filter(({ isForAllVips }) => isForAllVips))];
 }
 
-const leaveFirewall = 'set "firewall: Report" in the director\'s configuration';
+const leaveFirewallHint = 'set "firewall: Report" in the director\'s configuration';
 
 const formatPorts = ({ port, endPort }: PortSpan): string =>
   port === endPort ? `${port}` : `${port}:${endPort}`;
@@ -131,7 +142,7 @@ const formatPorts = ({ port, endPort }: PortSpan): string =>
 function formatAccept({ finding, span }: AffectedPorts): string {
   const command = ipFamily(span.vip) === 'IPv4' ? 'iptables' : 'ip6tables';
   const suffix = finding.otherBackend === undefined ? '' : `-${finding.otherBackend}`;
-  return `${command}${suffix} ${finding.insertion} -d ${span.vip} -p ${span.protocol.toLowerCase()} --dport ${formatPorts(span)} -j ACCEPT`;
+  return `${command}${suffix} ${finding.insertArguments} -d ${span.vip} -p ${span.protocol.toLowerCase()} --dport ${formatPorts(span)} -j ACCEPT`;
 }
 
 function describeWarning(
@@ -139,16 +150,17 @@ function describeWarning(
   commands: readonly string[],
   { hasSourceRanges, allowsRanges }: Readonly<Record<'hasSourceRanges' | 'allowsRanges', boolean>>,
 ): FirewallWarning {
+  // `denial` is the rule that denies clients, and `choice` the rule that exempts some of them.
   const { reason, device, denial, choice, otherBackend } = finding;
   const firewall = otherBackend === undefined ? 'The firewall' : `The iptables-${otherBackend} firewall`;
-  const move =
+  const moveHint =
     otherBackend === undefined
       ? ''
       : ` The director has its rules in the other backend. To move them here, set "netfilter: ${otherBackend === 'nft' ? 'Nft' : 'Legacy'}" in its configuration, and restart it.`;
   const port = `${span.protocol} port ${formatPorts(span)} of ${span.vip}${commands.length > 1 ? ' and other ports' : ''}`;
-  const more = commands.length > maxCommands ? ', do the same for the other ports' : '';
-  const open =
-    `To admit all clients, run "${commands.slice(0, maxCommands).join('" and "')}"${more}, and save the firewall.` +
+  const moreHint = commands.length > maxCommands ? ', do the same for the other ports' : '';
+  const openHint =
+    `To admit all clients, run "${commands.slice(0, maxCommands).join('" and "')}"${moreHint}, and save the firewall.` +
     (/-A ufw6?-(?:reject|after)-/.test(denial) ? ' With ufw, use "ufw allow" instead.' : '') +
     (finding.becomesCatchAll
       ? ' That also opens the other services, because they pass a catch-all behind an ACCEPT.'
@@ -157,8 +169,8 @@ function describeWarning(
     case 'FirewallClosed':
       return {
         reason,
-        message: `${firewall}'s rule "${denial}" closes ${port} for all clients on ${device}.${move}`,
-        remedy: open,
+        message: `${firewall}'s rule "${denial}" closes ${port} for all clients on ${device}.${moveHint}`,
+        remedy: openHint,
       };
     case 'FirewallRestricts':
       return {
@@ -167,17 +179,17 @@ function describeWarning(
           `${firewall} limits ${port} to the clients that "${choice}" spares.` +
           (choice === denial ? '' : ` "${denial}" denies the others.`) +
           (hasSourceRanges ? ' That also holds for the clients in sourceRanges.' : '') +
-          move,
+          moveHint,
         remedy: hasSourceRanges
-          ? `${open} sourceRanges still applies then. If both limits are intended, name the port in the firewall's ACCEPT.`
-          : open + (allowsRanges ? ' If the limit is intended, confirm it by setting sourceRanges.' : ''),
+          ? `${openHint} sourceRanges still applies then. If both limits are intended, name the port in the firewall's ACCEPT.`
+          : openHint + (allowsRanges ? ' If the limit is intended, confirm it by setting sourceRanges.' : ''),
       };
     case 'FirewallPassed':
       return {
         reason,
         message: `All clients of ${port} are served, because the director lets them pass the firewall's rule "${denial}".`,
         remedy:
-          `To keep some out, ${allowsRanges ? 'list the others in sourceRanges, or ' : ''}${leaveFirewall}. ` +
+          `To keep some out, ${allowsRanges ? 'list the others in sourceRanges, or ' : ''}${leaveFirewallHint}. ` +
           'If all are welcome, open the port in the firewall too, which ends this advice.',
       };
     case 'FirewallBypassed':
@@ -186,7 +198,7 @@ function describeWarning(
         message: `The firewall's rule "${choice}" admits only some clients to ${port}, but all are served, because the director lets them pass "${denial}".`,
         remedy: allowsRanges
           ? 'List the clients to admit in sourceRanges.'
-          : `To apply that rule, ${leaveFirewall}.`,
+          : `To apply that rule, ${leaveFirewallHint}.`,
       };
   }
 }

@@ -6,7 +6,7 @@
  * something differs. No address, chain or rule of another program is changed, and polling every second costs a few
  * system calls. The caller decides the desired state.
  */
-export { openHostNetwork, type HostNetwork } from './link.ts';
+export { openHostNetwork, type HostNetwork } from './host-network.ts';
 export { openNodeTunnel } from './node-tunnel.ts';
 export { isContention } from './netfilter/iptables-commands.ts';
 export { WriteQueue } from './netfilter/write-queue.ts';

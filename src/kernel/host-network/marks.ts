@@ -52,7 +52,7 @@ export const sourceNatMarks = {
   replica: 0x60000005,
 } as const;
 
-/** Routes a packet of this host's own program to its IPVS, although the host does not have the VIP. */
+/** Routes a packet of a client on this host to the local IPVS, although the host does not have the VIP. */
 export const ownClientMark = 0x60000006;
 
 /** Makes this host reject a routed packet that is meant for transparent caches, while none of them is up. */
@@ -64,7 +64,7 @@ export const ringMarks = {
   onward: 0x60000008,
   /** The packet has arrived through the tunnel between directors, and is not yet known to be for a relayed port. */
   unwrapped: 0x60000009,
-  /** Hands the packet from iptables to the chains of `ring-chains.ts`. */
+  /** Hands the packet from iptables to the nftables chains of `ring-chains.ts`, which look its connection up. */
   unclassified: 0x6000000a,
 } as const;
 
@@ -80,7 +80,7 @@ export function isInterceptMark(mark: number): boolean {
 
 export const legacyMarkBase = 0x4c560000;
 
-/** All marks of version 0.1.0, as value and mask. A service that is in use keeps such a mark. */
+/** All marks of version 0.1.0, as value and mask. A service that has been in use since then keeps its mark. */
 export const legacyMarks = `${formatMark(legacyMarkBase)}/0xffff0000`;
 
 export const legacyVrrpRelayMarks = { onward: 0x4c56fffd, here: 0x4c56fffe, lost: 0x4c56ffff } as const;

@@ -22,8 +22,9 @@ export interface NodeTunnelOptions {
 /** The tunnel endpoint that a node behind a router needs to receive packets from directors with `forwarding: TUN`. */
 export interface NodeTunnel {
   /**
-   * Creates what is missing. Costs a few system calls while nothing changes.
-   * @returns what was missing
+   * Creates the missing parts of the endpoint: devices, routing and iptables rules. Costs a few system calls while
+   * nothing changes.
+   * @returns the names of the parts that were missing
    * @throws LvsError LVS_KERNEL_REFUSED, LVS_KERNEL_PERMISSION, LVS_NETFILTER_UNAVAILABLE
    */
   keep(): readonly string[];
@@ -40,8 +41,11 @@ const ethernetMtu = 1500;
 export function openNodeTunnel({ mtu, directors = [], debug, ...options }: NodeTunnelOptions): NodeTunnel {
   const socket = { libc: options.libc ?? loadLibc(), ...(debug === undefined ? {} : { debug }) };
   const routes = RouteClient.open(socket);
-  const probe = openRuleChangeProbe(socket);
-  const rules = new TunnelRules(new IptablesCommands({ run: runCommand, start: startCommand, probe }), probe);
+  const ruleChangeProbe = openRuleChangeProbe(socket);
+  const rules = new TunnelRules(
+    new IptablesCommands({ run: runCommand, start: startCommand, probe: ruleChangeProbe }),
+    ruleChangeProbe,
+  );
   const sysctls = new SysctlFolder();
   const readSysctls = (paths: Iterable<string>) => sysctls.read(paths);
   let observedMtu = ethernetMtu;
@@ -68,7 +72,7 @@ export function openNodeTunnel({ mtu, directors = [], debug, ...options }: NodeT
     },
     close: () => {
       routes.close();
-      probe.close();
+      ruleChangeProbe.close();
     },
   };
 }

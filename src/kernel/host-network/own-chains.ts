@@ -1,10 +1,11 @@
 /**
  * Our chains, in the order in which a request and then its reply meet them. The rules take their names from here, and
- * docs/reference/packet-path.md is generated from it. *Foreign* rules and tables are those of other programs.
+ * docs/reference/packet-path.md is generated from it. *Foreign* rules and tables are those of other programs. The *ring*
+ * is the relay between the directors of routed VIPs, which BGP announces.
  *
  * A rollback removes only the chains that the earlier release recognises. For a rollback to 0.6.0, a new iptables chain
- * must reuse one of these names, in another table or with a number. So the keys say what a chain does, and its name may
- * not.
+ * must reuse one of these names, in another table or with a number. So the name of a chain, such as LVS-JUDGE, may not
+ * say what the chain does. Its key and its `purpose` do.
  */
 
 export interface OwnChain {

@@ -11,9 +11,9 @@ export interface SysctlNeeds {
   readonly hasDirectRouting: boolean;
   /** Whether any claim has `sourceNAT`, including a draining one. */
   readonly hasSourceNat: boolean;
-  /** Whether a service has destination networks. @default false */
+  /** Whether a service intercepts routed traffic for transparent caches. @default false */
   readonly hasInterception?: boolean;
-  /** Whether such a service sends IPv4 packets through a tunnel. @default false */
+  /** Whether an intercepting service sends IPv4 packets through a tunnel. @default false */
   readonly hasInterceptionTunnel?: boolean;
   /** Whether a firewall filters the packets that this host routes. @default false */
   readonly filtersForwarding?: boolean;
@@ -41,19 +41,22 @@ export interface SysctlNeeds {
 export const conntrackPath = 'net/ipv4/vs/conntrack';
 
 /**
- * It is 1 while real servers are deleted on purpose, or while a server that has gone still has connection entries; see
- * `computeSysctlProfile`.
+ * This sysctl is 1 while real servers are deleted on purpose, or while a server that has gone still has connection
+ * entries; see `computeSysctlProfile`.
  */
 export const expireNodestConnPath = 'net/ipv4/vs/expire_nodest_conn';
 
-/** 0: off, 1: on when memory is short, 2: the same, and the kernel has switched it on, 3: always on. */
+/**
+ * The defence strategies of IPVS against floods. 0: off, 1: on when memory is short, 2: the same, and the kernel has
+ * switched it on, 3: always on.
+ */
 export const defencePaths = [
   'net/ipv4/vs/drop_entry',
   'net/ipv4/vs/drop_packet',
   'net/ipv4/vs/secure_tcp',
 ] as const;
 
-/** 0 while persistent clients stay with a drained server; see `computeSysctlProfile`. */
+/** This sysctl is 0 while persistent clients stay with a drained server; see `computeSysctlProfile`. */
 export const expireQuiescentTemplatePath = 'net/ipv4/vs/expire_quiescent_template';
 
 /**
@@ -67,31 +70,27 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   const profile = new Map<string, string>();
   if (!needs.hasServices) return profile;
 
-  // First the sysctls of IPVS. This one decides what happens to a connection after its real server is deleted. With 0,
-  // packets are dropped, and the connection continues if the server returns within the timeout, so clients do not
-  // notice a server that was deleted by hand and repaired. With 1, the connection expires and the client's next packet
-  // gets a reset, which is right when we delete a server on purpose. With 1, a SYN also leaves the entry of a server
-  // with weight 0, which a client that reconnects from the same port needs. So `computeChanges` sets 1 only in these
-  // two cases.
+  // The sysctls of IPVS come first.
 
   // This decides what happens to a connection after its real server is deleted. With 0, packets are dropped, and the
   // connection continues if the server returns within the timeout, so clients do not notice a server that was deleted
   // by hand and repaired. With 1, the connection expires and the client's next packet gets a reset, which is right when
-  // we delete a server on purpose. With 1, a SYN also leaves the entry of a server with weight 0, which a client that
-  // reconnects from the same port needs. So `computeChanges` sets 1 only in these two cases.
+  // we delete a server on purpose. With 1, a SYN is also scheduled anew if its old entry names a server with weight 0,
+  // which a client that reconnects from the same port needs. So `computeChanges` sets 1 only in these two cases.
   profile.set(expireNodestConnPath, '0');
   // This decides what happens to persistent clients of a server with weight 0 (ip_vs_check_template). With 1, their
   // next connection goes to another server, as it must after a failure. With 0, they stay for the whole persistence
   // timeout. `computeChanges` sets 0 while a user drains a healthy server.
   profile.set(expireQuiescentTemplatePath, '1');
-  // A client that reuses its port gets a fresh choice of server. Bit 1 for the states in which NAT sees both sides;
-  // bit 2 adds FIN_WAIT for DR and TUN, where the server's FIN never passes here (is_new_conn_expected). Any non-zero
-  // value does what 1 does, so 2 serves all methods. Before Linux 5.9 this costs a second per reused port together
-  // with conntrack=1.
+  // A client that reuses its port gets a fresh choice of server. The value 1 does that in the states in which NAT sees
+  // both sides close. The value 2 adds FIN_WAIT for DR and TUN, where the server's FIN never passes here
+  // (is_new_conn_expected). Any non-zero value does what 1 does, so 2 serves all methods. Before Linux 5.9 this costs a
+  // second per reused port together with conntrack=1.
   profile.set('net/ipv4/vs/conn_reuse_mode', '2');
   // When memory is short, the kernel drops unconfirmed connections and some packets. This keeps a flood of spoofed SYNs
-  // from exhausting memory, since a persistent service remembers each for its whole timeout. By default IPVS compares
-  // free memory with 4 MiB, but the kernel frees its caches long before that.
+  // from exhausting memory, since a persistent service remembers each for its whole timeout. By default memory counts
+  // as short below 4 MiB (`amemthresh`), but the kernel frees its caches long before that, so the threshold is raised
+  // below.
   for (const path of defencePaths) profile.set(path, '1');
   // During a flood, entries are dropped before memory is short, because persistence entries would stay for their whole
   // timeout. This can also drop idle connections of fewer than nine packets (todrop_entry), so it is not always on.
@@ -113,9 +112,9 @@ export function computeSysctlProfile(needs: SysctlNeeds): SysctlProfile {
   if (isTracked) profile.set(conntrackPath, '1');
   // A stateful firewall forwards the replies of a transparent cache only if conntrack has kept the request.
   if (needs.hasInterception === true && needs.filtersForwarding === true) profile.set(conntrackPath, '1');
-  // When a VIP returns, conntrack still has its old entries, and would drop packets that acknowledge data which another
-  // director forwarded meanwhile (tcp_in_window). IPVS translates an untracked packet into a second entry, which
-  // clashes.
+  // When a VIP returns to this director, conntrack still has its old entries, and would regard packets as invalid that
+  // acknowledge data which another director forwarded meanwhile (tcp_in_window). IPVS would translate such an untracked
+  // packet into a second conntrack entry, which clashes with the first. So the window check is relaxed.
   if (isTracked && needs.synchronizesConnections)
     profile.set('net/netfilter/nf_conntrack_tcp_be_liberal', '1');
   // NAT responses are routed after their source is rewritten to the VIP, not before (ip_vs_out).

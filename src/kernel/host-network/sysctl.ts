@@ -61,10 +61,10 @@ export class SysctlFolder {
   #withPrecautions(profile: SysctlProfile): [string, string][] {
     return [...profile].flatMap(([path, value]): [string, string][] => {
       if (path !== ipv6Forwarding || value === '0' || this.#read(path) === value) return [[path, value]];
-      const listening = this.#listInterfaces()
+      const acceptingPaths = this.#listInterfaces()
         .map((name) => `net/ipv6/conf/${name}/accept_ra`)
         .filter((acceptRa) => this.#read(acceptRa) === '1');
-      return [...listening.map((acceptRa): [string, string] => [acceptRa, '2']), [path, value]];
+      return [...acceptingPaths.map((acceptRa): [string, string] => [acceptRa, '2']), [path, value]];
     });
   }
 

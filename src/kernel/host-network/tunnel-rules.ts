@@ -19,7 +19,7 @@ const chainNames = /^LVS-TUNNEL-(?:FROM|IN|MSS)$/;
 const connectionMark = '0x4c540000/0xffff0000';
 
 /** The size of the outer IP, inner IP and TCP headers, in bytes. */
-const headers: Readonly<Record<IpFamily, number>> = { IPv4: 20 + 20 + 20, IPv6: 40 + 40 + 20 };
+const headerBytes: Readonly<Record<IpFamily, number>> = { IPv4: 20 + 20 + 20, IPv6: 40 + 40 + 20 };
 
 export interface TunnelSettings {
   /** The largest packet that directors can send to the node, in bytes. */
@@ -38,7 +38,7 @@ export function renderTunnelRules({ mtu, directors }: TunnelSettings, family: Ip
     ['LVS-TUNNEL-IN', [`-j CONNMARK --set-xmark ${connectionMark}`]],
     [
       'LVS-TUNNEL-MSS',
-      [`-p tcp -m tcp --tcp-flags SYN,ACK SYN,ACK -j TCPMSS --set-mss ${mtu - headers[family]}`],
+      [`-p tcp -m tcp --tcp-flags SYN,ACK SYN,ACK -j TCPMSS --set-mss ${mtu - headerBytes[family]}`],
     ],
   ]);
   const jumps: Jump[] = [
@@ -74,7 +74,10 @@ export class TunnelRules {
    * CAP_NET_ADMIN.
    */
   #backend: NetfilterBackend = 'nft';
-  /** The rules that were written, how they read back, and the fingerprint at which they last matched. */
+  /**
+   * The rules that were written, how they read back, and the fingerprint of the host's rule set at which they last
+   * matched. While the fingerprint is unchanged, the rules need not be read again.
+   */
   #written:
     | { readonly desired: FamilyTables; readonly read: FamilyTables; fingerprint: string | undefined }
     | undefined;
@@ -97,10 +100,10 @@ export class TunnelRules {
       IPv6: renderTunnelRules(settings, 'IPv6'),
     };
     const written = this.#written;
-    if (written !== undefined && isSame(written.desired, desired)) {
+    if (written !== undefined && isSameFamilyTables(written.desired, desired)) {
       const fingerprint = this.#probe.fingerprint(this.#backend);
       if (fingerprint === written.fingerprint) return false;
-      if (isSame(this.#read(), written.read)) {
+      if (isSameFamilyTables(this.#read(), written.read)) {
         written.fingerprint = fingerprint;
         return false;
       }
@@ -137,6 +140,6 @@ export class TunnelRules {
   }
 }
 
-function isSame(a: FamilyTables, b: FamilyTables): boolean {
+function isSameFamilyTables(a: FamilyTables, b: FamilyTables): boolean {
   return isSameRuleTables(a.IPv4, b.IPv4) && isSameRuleTables(a.IPv6, b.IPv6);
 }

@@ -1,8 +1,8 @@
 import type { Cidr, IpAddress, IpFamily, LvsError } from '#base';
 
 /**
- * The desired state of a host besides the IPVS table: addresses, iptables rules and sysctls. It is plain data that
- * `plan` computes. The impure half of this folder applies it and reads it back.
+ * The desired state of a host besides the IPVS table: addresses, iptables rules and sysctls. It is plain data that the
+ * folder `plan` computes. `HostNetwork` applies it and reads it back.
  */
 
 /** A default route of the main table. */
@@ -103,12 +103,15 @@ export type HostChain = `${IpFamily} ${HostChainName}`;
  * - `DropsUnknown`: INVALID packets are dropped, and every connection that began on another host is INVALID, because
  *   `nf_conntrack_tcp_loose` is 0.
  * - `AdmitsOnlyNew`: an nftables table of another program admits new connections and no untracked packets, and the
- *   kernel has what the `DirectTracking` mode `Requests` needs.
+ *   kernel has what the `DirectTracking` mode `Requests` needs: conntrack zones, and `nf_conntrack_tcp_loose` = 1.
  */
 export type FirewallStateRule =
   'TestsNew' | 'DropsInvalid' | 'NativeDropsInvalid' | 'DropsUnknown' | 'AdmitsOnlyNew';
 
-/** Which packets for DR and TUN servers have the state NEW: none, those that open a connection, or all. */
+/**
+ * Which packets for DR and TUN servers have the conntrack state NEW: none, those that open a connection (`Openings`),
+ * or all that the client sends (`Requests`).
+ */
 export const directTrackings = ['None', 'Openings', 'Requests'] as const;
 export type DirectTracking = (typeof directTrackings)[number];
 
@@ -152,8 +155,8 @@ export interface PacketRules {
   /** Built-in chains in which foreign rules deny or redirect packets, and our traffic must pass. @default none */
   readonly acceptIn?: readonly HostChain[];
   /**
-   * Whether we leave the foreign rules of INPUT and OUTPUT closed, because their owner admits our traffic. @default
-   * false
+   * Whether we leave the host's firewall in INPUT and OUTPUT as it is, because its administrator admits our traffic.
+   * @default false
    */
   readonly leavesFirewall?: boolean;
   /** Interfaces on which clients arrive. Needed only for `direct`, or if `acceptIn` has PREROUTING. @default none */
@@ -165,8 +168,8 @@ export interface PacketRules {
   /** Ports with only DR and TUN real servers, to which `directTracking` applies. @default none */
   readonly direct?: readonly PortSpan[];
   /**
-   * How far conntrack tracks the `direct` ports. With any value, DR packets are also exempt from foreign SNAT. @default
-   * None if there are such ports
+   * How far conntrack tracks the `direct` ports. With any value, DR packets are also exempt from foreign SNAT.
+   * @default None if there are such ports
    */
   readonly directTracking?: DirectTracking | undefined;
   /** Whether packets for local pods arrive on a path that bypasses IPVS (`NodePaths`). @default false */
@@ -174,8 +177,9 @@ export interface PacketRules {
   /** The VRRP relay: the directors to which this one passes packets of unknown connections. @default none */
   readonly passing?: VrrpRelayPath | undefined;
   /**
-   * The TCP ports of routed VIPs whose connections only one director can serve. A VIP has port 0 if only its ICMP
-   * errors are relayed. @default none
+   * The TCP ports of routed VIPs whose connections are relayed, because only the director that has accepted a
+   * connection can serve it. A VIP is listed with port 0 if only its ICMP errors are relayed.
+   * @default none
    */
   readonly routed?: readonly PortSpan[];
   /** The directors to which this one relays packets for the `routed` ports. @default none */
@@ -192,11 +196,17 @@ export interface PacketRules {
   readonly ftp?: readonly PortSpan[];
   /** In order of precedence: a packet goes to the first that matches it. @default none */
   readonly interceptions?: readonly Interception[];
-  /** Only in rules that were read: they have the marks of version 0.1.0, and are to be replaced. @default false */
+  /**
+   * Set only in rules that were read from the kernel: they have the marks of version 0.1.0, and are to be replaced.
+   * @default false
+   */
   readonly hasLegacyMarks?: boolean;
 }
 
-/** The multicast group of connection sync. The address and `kernelPort` are the defaults of the IPVS sync daemon. */
+/**
+ * The multicast group of connection sync. The address and `kernelPort` are the defaults of the IPVS sync daemon.
+ * `directorPort` carries the messages of the director processes themselves.
+ */
 export const syncGroup = {
   address: '224.0.0.81' as IpAddress,
   kernelPort: 8848,
@@ -218,7 +228,7 @@ export interface SourceNatEntry {
 export interface VrrpRelayPath {
   /** The interface that leads to them. */
   readonly device: string;
-  /** Other interfaces on which clients of shared VIPs arrive. @default none */
+  /** Other interfaces on which clients of the VIPs of VRRP arrive. @default none */
   readonly clientDevices?: readonly string[];
   /** Their hardware addresses: `02:00:5e:10:00:01`. */
   readonly directors: readonly string[];
@@ -229,7 +239,7 @@ export interface VrrpRelayPath {
 /** The route to the next director, which receives relayed packets first. */
 export interface VrrpRelayRoute {
   readonly device: string;
-  /** Other interfaces on which clients of shared VIPs arrive. */
+  /** Other interfaces on which clients of the VIPs of VRRP arrive. */
   readonly clientDevices?: readonly string[];
   /** The hardware address of the next director; undefined if no other director replies. */
   readonly next: string | undefined;
@@ -255,7 +265,10 @@ export interface Ring {
   readonly isJoining: boolean;
   /** Whether relayed packets go through `ringTunnel`, because the directors are in several subnets. */
   readonly hasTunnel: boolean;
-  /** Where connections are recorded. With `Both`, the ipsets decide, while the sets of nftables are being filled. */
+  /**
+   * The kind of sets in which this director records its connections. With `Both`, the ipsets decide, while the sets of
+   * nftables are being filled.
+   */
   readonly record: 'Ipsets' | 'Both' | 'Nftables';
   /**
    * The families that this host does not forward. It relays copies of their packets (TEE) instead, so that it need not

@@ -20,7 +20,7 @@ export interface ApplyOrder {
 }
 
 /** Below this many servers the extra request costs more than it saves. */
-const bulkRealServersMin = 4;
+const minBulkRealServers = 4;
 
 /**
  * Orders the requests of one apply. They keep the caller's order, with one exception: a new service with several real
@@ -70,8 +70,8 @@ function listSteps(
       steps.push({ operation, index, isPreparation: false });
     }
     if (index === bulk.lastIndex) {
-      const scheduled: IpvsOperation = { ...bulk.operation, type: 'editVirtualService' };
-      steps.push({ operation: scheduled, index: bulk.index, isPreparation: false });
+      const setScheduler: IpvsOperation = { ...bulk.operation, type: 'editVirtualService' };
+      steps.push({ operation: setScheduler, index: bulk.index, isPreparation: false });
     }
   });
   return steps;
@@ -82,6 +82,7 @@ function hasBuckets({ scheduler }: VirtualServiceConfig): boolean {
   return schedulerTraits(scheduler)?.weight === 'Buckets';
 }
 
+/** A new service that is created without its scheduler. `lastIndex` is the operation that adds its last real server. */
 interface BulkService {
   readonly operation: Extract<IpvsOperation, { type: 'addVirtualService' }>;
   readonly index: number;
@@ -109,6 +110,6 @@ function findBulkServices(operations: readonly IpvsOperation[]): ReadonlyMap<str
     }
   });
   for (const [key, candidate] of candidates)
-    if (candidate.realServers < bulkRealServersMin) candidates.delete(key);
+    if (candidate.realServers < minBulkRealServers) candidates.delete(key);
   return candidates;
 }

@@ -8,7 +8,7 @@ import { readTableEntry, type ConnectionTableEntry } from './proc/table-entry.ts
 const pieceBytes = 3072;
 /** IOV_MAX */
 const maxPieces = 1024;
-const stepBytes = 32 * 1024;
+const bytesPerRead = 32 * 1024;
 
 /** Splits the rest of a buffer for readv(2). */
 export function listPieces(buffer: Buffer, start: number): Buffer[] {
@@ -21,13 +21,14 @@ export function listPieces(buffer: Buffer, start: number): Buffer[] {
 export type ReadConnectionTable = () => AsyncIterable<readonly ConnectionTableEntry[]>;
 
 /**
- * Yields the connections of IPVS in steps, in the order of a random hash. No other interface lists them. Linux 6.1 walks
- * its table from the start for each page, so a million entries take over half an hour: each caller needs a time limit.
+ * Yields the connections of IPVS in batches, in the order of a random hash. No other interface lists them. Linux 6.1
+ * walks its table from the start for each page, so a million entries take over half an hour: each caller needs a time
+ * limit.
  */
 export async function* readConnectionTable(
   path = '/proc/net/ip_vs_conn',
 ): AsyncGenerator<readonly ConnectionTableEntry[]> {
-  const buffer = Buffer.allocUnsafe(stepBytes);
+  const buffer = Buffer.allocUnsafe(bytesPerRead);
   await using file = await open(path);
   for (let rest = ''; ;) {
     const { bytesRead } = await file.readv(listPieces(buffer, 0));

@@ -29,7 +29,7 @@ import {
  * without an error (ip_vs_ctl.c, ip_vs_genl_dump_dests). The number of records does not show whether a dump was split,
  * because the kernel falls back to one-page datagrams when memory is short (af_netlink.c, netlink_dump).
  */
-const attemptsMax = 6;
+const maxAttempts = 6;
 
 type RealServers = ReadonlyMap<string, ObservedRealServer>;
 
@@ -41,15 +41,15 @@ type RealServers = ReadonlyMap<string, ObservedRealServer>;
 export function observeTable(family: IpvsFamily, wantStats: boolean): IpvsTable {
   let services = dumpVirtualServices(family, wantStats);
   const realServers = new Map<string, RealServers>();
-  for (let attempt = 1; attempt <= attemptsMax; attempt++) {
+  for (let attempt = 1; attempt <= maxAttempts; attempt++) {
     for (const [key, service] of services) {
       if (!realServers.has(key)) realServers.set(key, observeRealServers(family, service.key, wantStats));
     }
-    const again = dumpVirtualServices(family, wantStats);
-    if (hasSameKeys(services, again)) return join(again, realServers);
+    const servicesAfter = dumpVirtualServices(family, wantStats);
+    if (hasSameKeys(services, servicesAfter)) return join(servicesAfter, realServers);
     // Forget the servers of a deleted service, because another service may appear under the same key.
-    for (const key of services.keys()) if (!again.has(key)) realServers.delete(key);
-    services = again;
+    for (const key of services.keys()) if (!servicesAfter.has(key)) realServers.delete(key);
+    services = servicesAfter;
   }
   throw interrupted('the list of virtual services');
 }
@@ -66,10 +66,10 @@ export function observeRealServers(
 ): RealServers {
   let dump = dumpRealServers(family, service, wantStats);
   if (dump.isAtomic) return dump.realServers;
-  for (let attempt = 1; attempt <= attemptsMax; attempt++) {
-    const again = dumpRealServers(family, service, wantStats);
-    if (again.isAtomic || hasSameKeys(dump.realServers, again.realServers)) return again.realServers;
-    dump = again;
+  for (let attempt = 1; attempt <= maxAttempts; attempt++) {
+    const nextDump = dumpRealServers(family, service, wantStats);
+    if (nextDump.isAtomic || hasSameKeys(dump.realServers, nextDump.realServers)) return nextDump.realServers;
+    dump = nextDump;
   }
   throw interrupted(`the real servers of ${formatVirtualServiceKey(service)}`);
 }

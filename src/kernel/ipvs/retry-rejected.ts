@@ -13,7 +13,7 @@ export type OperationOutcome = 'done' | LvsError;
  * A retry fails only if another program adds or deletes the entry in between. A few attempts are therefore enough,
  * unless it keeps doing so.
  */
-const attemptsMax = 4;
+const maxAttempts = 4;
 
 /**
  * Retries the operations of one batch that were rejected or got no reply, one by one and in order.
@@ -39,7 +39,8 @@ export function retryRejected(
   steps.forEach(({ operation, index, isPreparation }, i) => {
     const error = errors[i];
     const service = formatVirtualServiceKey(operation.service);
-    // A preparation is not retried, because the step that completes it fails for the same reason.
+    // A preparation, which creates a service without its scheduler (`bulk-load.ts`), is not retried. The step that
+    // completes it fails for the same reason.
     if (isPreparation || (error === undefined && !servicesToReplay.has(service))) return;
     const rejection = servicesToReplay.has(service) ? 'not tried' : error;
     const { outcome, isExecuted } = retryOperation(family, operation, rejection, createdLate);
@@ -58,7 +59,7 @@ function retryOperation(
   let next = operation;
   let rejection = firstRejection;
   let isExecuted = false;
-  for (let attempt = 1; attempt <= attemptsMax && rejection !== undefined; attempt++) {
+  for (let attempt = 1; attempt <= maxAttempts && rejection !== undefined; attempt++) {
     if (rejection === 'not tried' || isReplyLost(rejection)) {
       // Operations are idempotent, so it is safe to resend one that may have been executed.
     } else if (rejection.errno === errno.ESRCH && createdLate.has(service) && attempt === 1) {

@@ -17,22 +17,22 @@ const probeMark = 0x4c560000;
  * @throws LvsError for every other kernel error
  */
 export function isSchedulerAvailable(family: IpvsFamily, name: string): boolean {
-  const first = tryAddService(
+  const ipv6Errno = tryAddService(
     family,
     { kind: 'mark', family: 'IPv6', mark: probeMark },
     probeConfig(name, 0),
   );
-  if (first !== errno.EAFNOSUPPORT) return first !== errno.ENOENT;
+  if (ipv6Errno !== errno.EAFNOSUPPORT) return ipv6Errno !== errno.ENOENT;
   const key: VirtualServiceKey = { kind: 'mark', family: 'IPv4', mark: probeMark };
-  let value: number;
+  let ipv4Errno: number;
   try {
-    value = tryAddService(family, key, probeConfig(name, 32));
+    ipv4Errno = tryAddService(family, key, probeConfig(name, 32));
   } catch (error) {
     // If the reply cannot be read, the service may exist now.
     tryToDeleteProbe(family, key);
     throw error;
   }
-  if (value === errno.ENOENT) return false;
+  if (ipv4Errno === errno.ENOENT) return false;
   deleteProbe(family, key);
   return true;
 }

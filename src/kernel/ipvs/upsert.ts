@@ -11,6 +11,7 @@ export type UpsertStep =
    * state.
    */
   | { readonly type: 'instead'; readonly operation: IpvsOperation }
+  /** The kernel's error stands, and no other operation would help. */
   | { readonly type: 'refused' };
 
 /**

@@ -6,8 +6,8 @@ import { NetlinkSocket, receiveBufferBytes, type NetlinkSocketOptions } from './
 import { NLMSG_DONE, NLMSG_ERROR, NLMSG_MIN_TYPE, NLM_F_DUMP, NLM_F_REQUEST } from './uapi.ts';
 
 /**
- * Reads a dump of any size on a socket of its own, and yields the records of one datagram at a time. The kernel works
- * on a thread of the pool, because a filtered dump may search its whole table within one system call. The dump is no
+ * Reads a dump of any size on a socket of its own, and yields the records of one datagram at a time. The system calls
+ * run on Node's thread pool, because a filtered dump may search its whole table within one of them. The dump is no
  * snapshot: it may have a record twice, and may lack one that was added meanwhile.
  * @throws LvsError LVS_KERNEL_REFUSED, LVS_KERNEL_PERMISSION, LVS_NETLINK_SOCKET, LVS_NETLINK_TRUNCATED
  */

@@ -48,8 +48,8 @@ export type BatchOutcome = LvsError | undefined;
 
 export const defaultBatchSize = 64;
 /** The default receive queue holds 256 unread errors, and a batch must fit even if every request fails. */
-const batchSizeMax = 200;
-const dumpAttemptsMax = 5;
+const maxBatchSize = 200;
+const maxDumpAttempts = 5;
 
 type TransactionEnd = 'ended' | 'empty' | 'overrun';
 
@@ -125,13 +125,13 @@ export class NetlinkConnection {
    */
   dump<T>(request: NetlinkRequest, decode: (message: MessageReader, datagram: number) => T | undefined): T[] {
     return this.#transact(() => {
-      for (let attempt = 1; attempt <= dumpAttemptsMax; attempt++) {
+      for (let attempt = 1; attempt <= maxDumpAttempts; attempt++) {
         const results = this.#dumpOnce(request, decode);
         if (results !== undefined) return results;
       }
       throw new LvsError(
         'LVS_NETLINK_INTERRUPTED',
-        `${request.operation} changed while it was read, ${dumpAttemptsMax} times in a row.`,
+        `${request.operation} changed while it was read, ${maxDumpAttempts} times in a row.`,
         { operation: request.operation },
       );
     });
@@ -148,7 +148,7 @@ export class NetlinkConnection {
    * @throws LvsError LVS_NETLINK_SOCKET when nothing could be sent
    */
   batch(requests: NetlinkRequests, batchSize = defaultBatchSize): BatchOutcome[] {
-    assert(batchSize >= 1 && batchSize <= batchSizeMax, `a batch size must be 1..${batchSizeMax}`);
+    assert(batchSize >= 1 && batchSize <= maxBatchSize, `a batch size must be 1..${maxBatchSize}`);
     const outcomes = Array.from<BatchOutcome>({ length: requests.length });
     for (let first = 0; first < requests.length; first += batchSize) {
       const last = Math.min(first + batchSize, requests.length);

@@ -63,12 +63,12 @@ export function formatMessage(
 function formatAttributes(attributes: AttributeReader, names: AttributeNames): string {
   const parts: string[] = [];
   while (attributes.next()) {
-    const known = names[attributes.type];
-    const name = known?.name ?? String(attributes.type);
+    const attributeName = names[attributes.type];
+    const name = attributeName?.name ?? String(attributes.type);
     const value =
-      known?.nested === undefined
-        ? formatPayload(attributes.bytes(name), known?.as)
-        : `{${formatAttributes(attributes.nested(name), known.nested)}}`;
+      attributeName?.nested === undefined
+        ? formatPayload(attributes.bytes(name), attributeName?.as)
+        : `{${formatAttributes(attributes.nested(name), attributeName.nested)}}`;
     parts.push(`${name}=${value}`);
   }
   return parts.join(' ');

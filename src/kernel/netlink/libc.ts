@@ -26,7 +26,7 @@ export interface Libc {
   setsockopt(fd: number, level: number, option: number, value: Uint8Array, length: number): number;
   /** `length` is a 4-byte in/out integer in host order, as in C. */
   getsockopt(fd: number, level: number, option: number, value: Uint8Array, length: Uint8Array): number;
-  /** Runs on a thread of the pool, which is safe because a socket keeps its namespace. It sets no `errno()`. */
+  /** Runs on Node's thread pool, which is safe because a socket keeps its namespace. It sets no `errno()`. */
   getsockoptInBackground(...call: Parameters<Libc['getsockopt']>): Promise<number>;
   /** SO_ATTACH_FILTER, which replaces an earlier filter. @param program an array of struct sock_filter */
   attachFilter(fd: number, program: Uint8Array): number;
@@ -41,15 +41,15 @@ export interface Libc {
   errno(): number;
 }
 
-let loaded: Libc | undefined;
+let loadedLibc: Libc | undefined;
 
 /**
  * The C library of this process, loaded at the first call and shared afterwards.
  * @throws LvsError LVS_LIBC_UNAVAILABLE
  */
 export function loadLibc(): Libc {
-  loaded ??= bindLibc();
-  return loaded;
+  loadedLibc ??= bindLibc();
+  return loadedLibc;
 }
 
 /**

@@ -36,13 +36,13 @@ export class NetlinkMonitor {
 
   /**
    * Passes every queued event to `onEvent`. Never blocks.
-   * @param datagramsMax leaves the rest in the queue
+   * @param maxDatagrams leaves the rest in the queue
    * @returns false if events were lost (ENOBUFS), so that the caller must reread the whole state
    */
-  drainEvents(onEvent: (message: MessageReader) => void, datagramsMax = Number.POSITIVE_INFINITY): boolean {
+  drainEvents(onEvent: (message: MessageReader) => void, maxDatagrams = Number.POSITIVE_INFINITY): boolean {
     let isComplete = true;
     const message = new MessageReader(this.#buffer, 0);
-    for (let datagrams = 0; datagrams < datagramsMax; datagrams++) {
+    for (let datagrams = 0; datagrams < maxDatagrams; datagrams++) {
       const length = this.#socket.receive(this.#buffer);
       if (length === 'empty') return isComplete;
       if (length === 'overrun') {

@@ -111,12 +111,12 @@ export class NetlinkSocket {
     }
   }
 
-  /** Like `send`, on a thread of the pool. The socket must stay open meanwhile. */
+  /** Like `send`, on Node's thread pool. The socket must stay open meanwhile. */
   sendInBackground(bytes: Uint8Array, length: number): Promise<number> {
     return inBackground('send', (done) => write(this.#fd, bytes, 0, length, null, done));
   }
 
-  /** Receives a datagram that is already queued, on a thread of the pool. @returns its length */
+  /** Receives a datagram that is already queued, on Node's thread pool. @returns its length */
   receiveInBackground(buffer: Uint8Array): Promise<number> {
     return inBackground('recv', (done) => read(this.#fd, buffer, 0, buffer.length, null, done));
   }

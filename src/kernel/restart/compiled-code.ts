@@ -9,7 +9,7 @@ export const compiledCodeFolder = 'compiled';
  * only the director may write, because write access to the cache allows running arbitrary code in the next process. A
  * container image has its own cache.
  */
-export function keepCompiledCode(stateDirectory: string): void {
+export function enableCodeCache(stateDirectory: string): void {
   try {
     ensureDirectory(stateDirectory);
   } catch {

@@ -11,35 +11,35 @@ export const probeRepeatMs = 200;
 
 /** Probes addresses for duplicates while the process continues with other work. */
 export class DuplicateAddressProbe {
-  readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
+  readonly #network: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #bindings: readonly VipBinding[];
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #startedMs: number;
 
   constructor(
-    link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
+    network: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
     bindings: readonly VipBinding[],
     clock: Pick<Clock, 'monotonicMs'>,
   ) {
     this.#clock = clock;
     this.#startedMs = clock.monotonicMs();
-    this.#link = link;
+    this.#network = network;
     this.#bindings = bindings;
-    if (bindings.length > 0) link.probeForVips(bindings);
+    if (bindings.length > 0) network.probeForVips(bindings);
   }
 
   /** Waits for the probe timeout, and resolves with the bindings for which no other host has replied. */
   async awaitFree(): Promise<readonly VipBinding[]> {
     if (this.#bindings.length === 0) return [];
     await this.#waitUntil(probeRepeatMs);
-    const taken = new Set(this.#link.listProbeReplies(this.#bindings).keys());
+    const taken = new Set(this.#network.listProbeReplies(this.#bindings).keys());
     const withoutReply = this.#bindings.filter((binding) => !taken.has(binding));
-    this.#link.probeForVips(withoutReply);
+    this.#network.probeForVips(withoutReply);
     // Process startup may have used up the timeout, but the repeated probe still needs time for a reply.
     await this.#waitUntil(
       Math.max(probeTimeoutMs, this.#clock.monotonicMs() - this.#startedMs + probeRepeatMs),
     );
-    const lateReplies = this.#link.listProbeReplies(withoutReply);
+    const lateReplies = this.#network.listProbeReplies(withoutReply);
     return withoutReply.filter((binding) => !lateReplies.has(binding));
   }
 

@@ -34,26 +34,27 @@ const LOCK_NB = 4;
 const O_PATH = 0o10000000;
 
 /**
- * Takes two locks. One allows a single director in each network namespace, because the IPVS table belongs to the namespace.
- * The other allows a single director for each state directory, because a ledger lists the entries of one table. Both end
- * with the process, so a crash leaves no lock behind.
+ * Takes two locks. One allows a single director in each network namespace, because the IPVS table belongs to the
+ * namespace. The other allows a single director for each state directory, because a ledger lists the entries of one
+ * table. Both end with the process, so a crash leaves no lock behind.
  *
- * The first is an abstract unix socket (unix(7)). Any local user can take its name, so it counts only if root holds it.
+ * The first is an abstract unix socket (unix(7)). Any local user can take its name, so it counts only if root or this
+ * process's own user holds it.
  * @throws LvsError LVS_LEDGER_LOCKED
  */
 export async function acquireDirectorLock(options: DirectorLockOptions): Promise<DirectorLock> {
   const { stateDirectory, logger, libc = loadLibc() } = options;
   const server = await listen();
   if (server === undefined) {
-    const holder = holderOfSocket(libc);
-    if (holder === undefined || holder === 0 || holder === process.geteuid?.()) {
+    const holderUid = findSocketHolderUid(libc);
+    if (holderUid === undefined || holderUid === 0 || holderUid === process.geteuid?.()) {
       throw new LvsError(
         'LVS_LEDGER_LOCKED',
         'Another lvs-operator director is running in this network namespace.',
         { hint: 'Stop it first. Only one director can manage an IPVS table.' },
       );
     }
-    logger.warn('another user holds the name of the lock, so it is ignored', { uid: holder });
+    logger.warn('another user holds the name of the lock, so it is ignored', { uid: holderUid });
   }
   const close = async (): Promise<void> => {
     if (server !== undefined) await new Promise<void>((resolve) => server.close(() => resolve()));
@@ -83,7 +84,7 @@ async function listen(): Promise<Server | undefined> {
 }
 
 /** @returns the uid of the process that listens on the socket, or undefined if it was closed in the meantime */
-function holderOfSocket(libc: Libc): number | undefined {
+function findSocketHolderUid(libc: Libc): number | undefined {
   const fd = libc.socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
   if (fd < 0) return undefined;
   try {
@@ -171,7 +172,10 @@ export function findLockHolder(locks: string, file: string): number | undefined 
   return pid > 0 ? pid : undefined;
 }
 
-/** Returns `MAJOR:MINOR:INODE`. The device is that of the mount, because stat(2) reports another on Btrfs. */
+/**
+ * Returns `MAJOR:MINOR:INODE`, by which /proc/locks names a file. The device is that of the mount, because stat(2)
+ * reports another on Btrfs.
+ */
 function identifyInLocks(path: string): string {
   const fd = openSync(path, O_PATH);
   try {

@@ -43,11 +43,11 @@ export interface RestoreOptions {
 }
 
 export type RestoredTable =
-  /** There is no saved table, or the kernel still has one. */
+  /** There is no saved table, or the kernel still has our services. */
   | { readonly outcome: 'NotNeeded' }
   /** The table is intact, but does not fit this host any more. */
   | { readonly outcome: 'Unusable'; readonly reason: string }
-  /** The file is damaged or newer, and was moved aside. */
+  /** The file is damaged or from a newer release, and was renamed to `table.json.unreadable`. */
   | { readonly outcome: 'Unreadable'; readonly problem: string }
   | {
       readonly outcome: 'Restored';
@@ -73,8 +73,8 @@ export async function restoreTable(options: RestoreOptions): Promise<RestoredTab
   if (saved.kind === 'None') return notNeeded;
   if (saved.kind === 'Foreign')
     return { outcome: 'Unusable', reason: 'it belongs to another host or configuration' };
-  // The file is moved only under the lock, because it may belong to a running director.
-  const moveAside = (reason: string): RestoredTable => ({
+  // The file is renamed only under the lock, because it may belong to a running director.
+  const renameUnreadable = (reason: string): RestoredTable => ({
     outcome: 'Unreadable',
     problem: reportUnusable(join(options.stateDirectory, savedTableFile), reason, tableFormat, {
       keepAside: true,
@@ -86,9 +86,11 @@ export async function restoreTable(options: RestoreOptions): Promise<RestoredTab
     const libc = options.libc ?? loadLibc();
     lock = await acquireDirectorLock({ ...options, libc, logger: { warn: () => {} } });
     restored =
-      saved.kind === 'Table' ? programTable(saved, { ...options, libc, lock }) : moveAside(saved.reason);
+      saved.kind === 'Table'
+        ? programTable(saved, { ...options, libc, lock })
+        : renameUnreadable(saved.reason);
   } catch (error) {
-    if (error instanceof DamagedTable) restored = moveAside(error.message);
+    if (error instanceof DamagedTable) restored = renameUnreadable(error.message);
     // A table that another build wrote must not crash this one on every start.
     else if (!isLvsError(error)) restored = { outcome: 'Unusable', reason: String(error) };
   }
@@ -108,8 +110,8 @@ function programTable(
     const saved = onDisk.parse();
     const counts = { virtualServices: 0, realServers: 0 };
     const programServices = (): readonly IpvsOperation[] => {
-      const restricted: IpvsOperation[] = [];
-      for (const part of saved.parts) {
+      const restrictedOperations: IpvsOperation[] = [];
+      for (const part of saved.operationChunks) {
         // Other programs may already have services. If one of ours has the same key, the first reconcile decides.
         const missing =
           observed.size === 0
@@ -119,23 +121,26 @@ function programTable(
           service.kind === 'address' && hasSourceRanges(saved.packetRules, service) ? 'later' : 'now',
         );
         client.apply(now);
-        for (const operation of later) restricted.push(operation);
+        for (const operation of later) restrictedOperations.push(operation);
         const services = missing.filter(({ type }) => type === 'addVirtualService').length;
         counts.virtualServices += services;
         counts.realServers += missing.length - services;
       }
-      return restricted;
+      return restrictedOperations;
     };
     const { sysctlRoot, netfilterBackend, packetRules } = saved;
     const queuesResets = packetRules !== undefined;
-    const link = openHostNetwork({ libc, sysctlRoot, netfilterBackend, queuesResets });
+    const network = openHostNetwork({ libc, sysctlRoot, netfilterBackend, queuesResets });
     try {
-      const taken = findAddressOfHost(saved.vips, link.observeAddresses());
-      if (taken !== undefined) {
-        link.close();
-        return { outcome: 'Unusable', reason: `${taken.ip} is an address of ${taken.device} by now` };
+      const conflictingAddress = findAddressOfHost(saved.vips, network.observeAddresses());
+      if (conflictingAddress !== undefined) {
+        network.close();
+        return {
+          outcome: 'Unusable',
+          reason: `${conflictingAddress.ip} is an address of ${conflictingAddress.device} by now`,
+        };
       }
-      const finish = programHost(saved, programServices, { link, clock, client });
+      const finish = programHost(saved, programServices, { network, clock, client });
       return {
         outcome: 'Restored',
         ...counts,
@@ -144,14 +149,14 @@ function programTable(
             return await finish();
           } finally {
             // The services exist now, so the host's TCP resets that have waited in NFQUEUE meanwhile can be accepted.
-            link.issueVerdicts({ isCorrect: () => true, mayDrop: () => Promise.resolve(false) });
-            link.close();
+            network.issueVerdicts({ isCorrect: () => true, mayDrop: () => Promise.resolve(false) });
+            network.close();
             await lock.release();
           }
         },
       };
     } catch (error) {
-      link.close();
+      network.close();
       throw error;
     }
   } finally {
@@ -184,44 +189,50 @@ function programHost(
   { sysctls, packetRules, vips, asksNetwork }: TableToRestore,
   programServices: () => readonly IpvsOperation[],
   {
-    link,
+    network,
     clock,
     client,
-  }: Pick<RestoreOptions, 'clock'> & { readonly link: HostNetwork; readonly client: IpvsClient },
+  }: Pick<RestoreOptions, 'clock'> & { readonly network: HostNetwork; readonly client: IpvsClient },
 ): () => Promise<readonly VipBinding[]> {
-  const uplinks = computeUplinks(link.observeLinks(), link.observeAddresses());
+  const uplinks = computeUplinks(network.observeLinks(), network.observeAddresses());
   // VIPs in a network that is not up yet are left to the first reconcile.
   const onLinkVips = vips.filter(({ vip, device }) => findUplink(vip, uplinks)?.name === device);
-  const probe = new DuplicateAddressProbe(link, asksNetwork ? onLinkVips : [], clock);
-  link.sysctls.apply(sysctls);
-  const restricted = programServices();
+  // `asksNetwork` says that the last director probed its VIPs for duplicates before it bound them.
+  const probe = new DuplicateAddressProbe(network, asksNetwork ? onLinkVips : [], clock);
+  network.sysctls.apply(sysctls);
+  const restrictedOperations = programServices();
   if (packetRules !== undefined)
-    applyRules(packetRules, (record) => makeJoiningRing(uplinks, client.getTimeouts(), record), link);
-  client.apply(restricted);
+    applyRules(packetRules, (record) => makeJoiningRing(uplinks, client.getTimeouts(), record), network);
+  client.apply(restrictedOperations);
   const routedVips = vips.filter(({ device }) => device === routedVipDevice);
   const bind = (bindings: readonly VipBinding[]): readonly VipBinding[] =>
-    link.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
+    network.bindVips(bindings).flatMap(({ error, binding }) => (error === undefined ? [binding] : []));
   const bound = bind(asksNetwork ? routedVips : [...routedVips, ...onLinkVips]);
   return async () => [...bound, ...bind(await probe.awaitFree())];
 }
 
 /**
  * Writes the iptables rules. Routed VIPs also get the rules of the ring in which directors relay unknown connections.
- * Without them, this host would reset the connections that routers move here as soon as it has its VIPs.
+ * Without them, this host would reset the connections that routers move here as soon as it has its VIPs. `record` is
+ * the kind of sets in which this director records its own connections.
  */
-function applyRules(rules: PacketRules, makeRing: (record: Ring['record']) => Ring, link: HostNetwork): void {
+function applyRules(
+  rules: PacketRules,
+  makeRing: (record: Ring['record']) => Ring,
+  network: HostNetwork,
+): void {
   const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
   try {
     if (families.length > 0) {
-      const ring = makeRing(link.ringTable.isAvailable ? 'Nftables' : 'Ipsets');
-      if (ring.record === 'Ipsets') link.ringSets.create(families);
-      else for (const family of families) link.ringTable.keep(ring, family);
-      link.applyPacketRules(withHostWide(rules, { ring }));
+      const ring = makeRing(network.ringTable.isAvailable ? 'Nftables' : 'Ipsets');
+      if (ring.record === 'Ipsets') network.ringSets.create(families);
+      else for (const family of families) network.ringTable.keep(ring, family);
+      network.applyPacketRules(withHostWide(rules, { ring }));
       return;
     }
   } catch (error) {
     // The kernel lacks a module of the relay, which the director reports.
     if (!isLvsError(error)) throw error;
   }
-  link.applyPacketRules(rules);
+  network.applyPacketRules(rules);
 }

@@ -34,7 +34,7 @@ export interface SavedTable extends SavedHostState {
 /** A saved table in the form in which the next director restores it. */
 export interface TableToRestore extends SavedHostState {
   /** The operations for a few services at a time, so that thousands of real servers are never in memory together. */
-  readonly parts: Iterable<readonly IpvsOperation[]>;
+  readonly operationChunks: Iterable<readonly IpvsOperation[]>;
   readonly sysctls: SysctlProfile;
 }
 
@@ -50,15 +50,16 @@ export function* formatSavedTable(
   { services, sysctls, ...hostState }: SavedTable,
   origin: string,
 ): Generator<string> {
+  // `surroundings` is the file format's name for the host's state besides IPVS.
   const head: TableHead = { surroundings: hostState, sysctls: [...sysctls] };
   let checksum = 0;
-  const sum = (part: string): string => {
+  const addToChecksum = (part: string): string => {
     checksum = crc32(part, checksum);
     return part;
   };
-  yield sum(`${formatOwner(origin)}\n${JSON.stringify(head)}\n`);
+  yield addToChecksum(`${formatOwner(origin)}\n${JSON.stringify(head)}\n`);
   for (let first = 0; first < services.length; first += servicesPerChunk)
-    yield sum(
+    yield addToChecksum(
       services
         .slice(first, first + servicesPerChunk)
         .map(formatService)
@@ -84,7 +85,7 @@ export interface TableOnDisk {
   readonly service: VirtualServiceKey;
   /**
    * Parses the rest of the file. This is deferred, because most processes start with a kernel that has the table.
-   * @throws DamagedTable, also while the parts are read
+   * @throws DamagedTable, also while the chunks of operations are iterated
    */
   parse(): TableToRestore;
 }
@@ -122,7 +123,7 @@ export function readSavedTable(stateDirectory: string, origin: string): TableRea
   if (first === undefined) return { kind: 'None' };
   const parse = (): TableToRestore => {
     const { surroundings: hostState, sysctls } = parseLine(tableHeadSchema, head);
-    return { ...hostState, sysctls: new Map(sysctls), parts: parseParts(lines) };
+    return { ...hostState, sysctls: new Map(sysctls), operationChunks: parseChunks(lines) };
   };
   try {
     return { kind: 'Table', service: parseLine(savedServiceSchema, first)[0], parse };
@@ -137,7 +138,7 @@ function withoutVersion(origin: string): string {
   return origin.replace('{"version":"0.1.0",', '{');
 }
 
-function* parseParts(lines: readonly string[]): Generator<readonly IpvsOperation[]> {
+function* parseChunks(lines: readonly string[]): Generator<readonly IpvsOperation[]> {
   for (let first = 0; first < lines.length; first += servicesPerChunk) {
     const operations: IpvsOperation[] = [];
     for (const line of lines.slice(first, first + servicesPerChunk))
@@ -162,8 +163,8 @@ function formatOwner(origin: string): string {
 
 function addOperations([service, config, realServers]: SavedService, operations: IpvsOperation[]): void {
   operations.push({ type: 'addVirtualService', service, config });
-  for (const [shared, keys] of realServers)
+  for (const [serverConfig, keys] of realServers)
     keys.forEach((realServer) =>
-      operations.push({ type: 'addRealServer', service, realServer, config: shared }),
+      operations.push({ type: 'addRealServer', service, realServer, config: serverConfig }),
     );
 }

@@ -42,7 +42,8 @@ export type SavedService = readonly [
 /** A run of consecutive real servers with the same configuration. Their order matters to `sh` and `mh`. */
 type EqualServers = readonly [config: RealServerConfig, realServers: readonly RealServerKey[]];
 
-type Rule<Name extends keyof PacketRules> =
+/** The type of one item of a list in `PacketRules`, or of the field itself if it is no list. */
+type RuleItem<Name extends keyof PacketRules> =
   NonNullable<PacketRules[Name]> extends readonly (infer Item)[] ? Item : NonNullable<PacketRules[Name]>;
 
 const { either, flag, ip, list, name, number, object, oneOf, optional, text, tuple } = stored;
@@ -50,7 +51,7 @@ const protocol = oneOf('TCP', 'UDP', 'SCTP');
 const ports = { port: number, endPort: number };
 const span = { vip: ip, protocol, ...ports };
 const networks = list(object<Cidr>({ address: ip, prefixLength: number }));
-const claims = list(object<Rule<'claims'>>({ ...span, sourceRanges: networks, mark: optional(number) }));
+const claims = list(object<RuleItem<'claims'>>({ ...span, sourceRanges: networks, mark: optional(number) }));
 
 export const vipBindingSchema = object<VipBinding>({
   vip: ip,
@@ -60,38 +61,46 @@ export const vipBindingSchema = object<VipBinding>({
 });
 
 /**
- * The fields are explained in `PacketRules`. `ring`, the relay of routed VIPs, is never stored, because its sets of
+ * The schema of our iptables rules. The field names are part of the file format, and `PacketRules` in
+ * host-network/types.ts explains them. `ring`, the relay of routed VIPs, is never stored, because its sets of
  * connections do not survive a reboot.
  */
 const packetRules = object<Omit<PacketRules, 'ring'>>({
   vips: list(ip),
   claims,
   podSourceNat: optional(claims),
-  remotePorts: optional(list(object<Rule<'remotePorts'>>(span))),
-  sourceNat: list(object<Rule<'sourceNat'>>(span)),
-  mssClamps: list(object<Rule<'mssClamps'>>({ vip: ip, ...ports, mss: number })),
+  remotePorts: optional(list(object<RuleItem<'remotePorts'>>(span))),
+  sourceNat: list(object<RuleItem<'sourceNat'>>(span)),
+  mssClamps: list(object<RuleItem<'mssClamps'>>({ vip: ip, ...ports, mss: number })),
   sharedVips: optional(list(ip)),
   openVips: optional(list(ip)),
-  acceptedFirst: optional(list(object<Rule<'acceptedFirst'>>(span))),
-  mixed: optional(list(object<Rule<'mixed'>>(span))),
-  servedHere: optional(list(object<Rule<'servedHere'>>(span))),
-  routed: optional(list(object<Rule<'routed'>>(span))),
-  answers: optional(list(object<Rule<'answers'>>({ network: ip, protocol, ...ports }))),
-  refusals: optional(list(object<Rule<'refusals'>>({ network: ip, protocol, ...ports }))),
-  acceptIn: optional(list(name<Rule<'acceptIn'>>())),
+  // Ports whose clients bypass kube-proxy's firewall.
+  acceptedFirst: optional(list(object<RuleItem<'acceptedFirst'>>(span))),
+  // SNAT ports whose connections are not relayed.
+  mixed: optional(list(object<RuleItem<'mixed'>>(span))),
+  // SNAT ports for which this host is also a real server.
+  servedHere: optional(list(object<RuleItem<'servedHere'>>(span))),
+  routed: optional(list(object<RuleItem<'routed'>>(span))),
+  // The ports of NAT servers whose replies are accepted, and those whose resets for a SYN are queued.
+  answers: optional(list(object<RuleItem<'answers'>>({ network: ip, protocol, ...ports }))),
+  refusals: optional(list(object<RuleItem<'refusals'>>({ network: ip, protocol, ...ports }))),
+  // The built-in chains in which other programs' rules deny or redirect packets.
+  acceptIn: optional(list(name<RuleItem<'acceptIn'>>())),
+  // Whether the host's firewall is left unopened.
   leavesFirewall: optional(flag),
   uplinks: optional(list(text)),
-  tracked: optional(list(object<Rule<'tracked'>>(span))),
-  direct: optional(list(object<Rule<'direct'>>(span))),
+  // Ports with NAT servers, and ports with only DR and TUN servers.
+  tracked: optional(list(object<RuleItem<'tracked'>>(span))),
+  direct: optional(list(object<RuleItem<'direct'>>(span))),
   directTracking: optional(oneOf('None', 'Openings', 'Requests')),
   peers: optional(list(ip)),
   untrackedPeers: optional(list(ip)),
   syncSources: optional(list(ip)),
   sourceVips: optional(list(ip)),
-  ftp: optional(list(object<Rule<'ftp'>>(span))),
+  ftp: optional(list(object<RuleItem<'ftp'>>(span))),
   interceptions: optional(
     list(
-      object<Rule<'interceptions'>>({
+      object<RuleItem<'interceptions'>>({
         family: oneOf('IPv4', 'IPv6'),
         mark: number,
         ports: list(object({ protocol, ...ports })),
@@ -105,8 +114,9 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
   ),
   hasNodePaths: optional(flag),
   hasLegacyMarks: optional(flag),
+  // The other directors of the VRRP relay.
   passing: optional(
-    object<Omit<Rule<'passing'>, 'pendingVips'>>({
+    object<Omit<RuleItem<'passing'>, 'pendingVips'>>({
       device: text,
       clientDevices: optional(list(text)),
       directors: list(text),

@@ -37,7 +37,7 @@ export const fakeLink = {
   bfdPorts: { keep: () => {} },
   makeNodePaths: () => {},
   announceNodePath: () => {},
-  guard: { keep: () => {} },
+  routingGuard: { keep: () => {} },
   netfilter: { denyingChains: [], needsTrackedPeers: false },
   listStateRules: () => [],
   listFirewalls: () => noFirewalls,

@@ -3,7 +3,7 @@ import { NftablesClient } from '../../../src/kernel/host-network/netfilter/nftab
 import {
   decodeServedConnection,
   decodeSourceNat,
-  listRequest,
+  listSourceNatRequest,
 } from '../../../src/kernel/host-network/netfilter/conntrack-codec.ts';
 import { RouteClient } from '../../../src/kernel/host-network/routes/route-client.ts';
 import { IpvsClient } from '#ipvs';
@@ -27,10 +27,10 @@ export const netlinkReaders: Readonly<Record<string, (libc: Libc, procRoot: stri
     return [client.listRoutes(), client.listNeighbours([neighbour])];
   },
   conntrack: (libc) =>
-    NetlinkConnection.open({ libc, protocol: NETLINK_NETFILTER }).dump(listRequest(true), (message) => [
-      decodeSourceNat(message),
-      decodeServedConnection(message),
-    ]),
+    NetlinkConnection.open({ libc, protocol: NETLINK_NETFILTER }).dump(
+      listSourceNatRequest(true),
+      (message) => [decodeSourceNat(message), decodeServedConnection(message)],
+    ),
   nftables: (libc, procRoot) => {
     const client = new NftablesClient({ libc, procRoot });
     return [client.readGeneration(), client.listFirewalls(), client.listKubeProxyTables()];

@@ -95,7 +95,7 @@ describe('fuzzing state files', () => {
       state.write('table.json', text + crc32(text));
       const reading = readSavedTable(state.path, '');
       try {
-        return reading.kind === 'Table' ? [...reading.parse().parts].flat() : [];
+        return reading.kind === 'Table' ? [...reading.parse().operationChunks].flat() : [];
       } catch (error) {
         if (error instanceof DamagedTable) return [];
         throw error;

@@ -42,8 +42,8 @@ export class Announcer {
   readonly #libc: Libc;
   readonly #startTimer: StartTimer;
   /**
-   * The announcements that are still being repeated, by VIP and device. A released VIP is removed, because it must not
-   * be announced again.
+   * The announcements that are still being repeated (a *burst*), by VIP and device. A released VIP is removed, because
+   * it must not be announced again.
    */
   readonly #bursts = new Map<string, Announcement>();
   readonly #cancels = new Set<() => void>();

@@ -3,13 +3,15 @@
  * docs/guides/firewalls.md describes this for users.
  *
  * A *catch-all* denies whatever earlier rules have left. It may name an interface, TCP or UDP, the state NEW, the flag
- * SYN or a rate. Our traffic passes it, by a jump to our accepting chain before it. Any other denial is a *ban*, and
- * also holds for our traffic. A `Clause` is a rule together with the jumps that lead to it.
+ * SYN or a rate. Our traffic passes it, by a jump to our accepting chain before it (an *opening*). Any other denial is
+ * a *ban*, and also holds for our traffic. A `Clause` is a rule together with the jumps that lead to it. A *destination*
+ * is the address, protocol and port that a client connects to. A firewall *chooses the clients* of a destination if it
+ * admits only some.
  */
 import type { IpFamily } from '#base';
 import {
   coversInterfaces,
-  isSelective,
+  matchesSomeClients,
   listClauses,
   listInterfaces,
   namesPort,
@@ -33,7 +35,7 @@ import {
   isGate,
   isOpeningJump,
   parseForeignRule,
-  oldUnreadableModule,
+  formerlyReadableModule,
   type Condition,
 } from './foreign-rule.ts';
 import { rulesOf, type ForeignTable } from './foreign-tables.ts';
@@ -82,13 +84,13 @@ export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
       (root === 'OUTPUT' || !isLeadingBan(clause)),
   );
   const reachable = finalDeny === undefined ? clauses : clauses.slice(0, clauses.indexOf(finalDeny));
-  const hasOldUnreadable = clauses.some(isOldUnreadable);
+  const hasFormerlyReadable = clauses.some(isFormerlyReadable);
   const catchAlls = new Map<Clause, Destinations>();
   for (const clause of reachable.filter(
     (candidate) => candidate.verdict === 'Deny' && !isLeadingBan(candidate),
   )) {
     const withheld =
-      (hasOldUnreadable ? recallWithheld(clause, clauses, table) : undefined) ??
+      (hasFormerlyReadable ? recallWithheld(clause, clauses, table) : undefined) ??
       (isCatchAll(clause) ? findWithheld(clause, clauses) : undefined);
     if (withheld !== undefined) catchAlls.set(clause, withheld);
   }
@@ -97,8 +99,8 @@ export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
 }
 
 /**
- * A denial behind a RETURN is no catch-all: a chain that returns some packets and denies the rest is a filter, and so a
- * ban.
+ * Whether a clause is a catch-all. A denial behind a RETURN is none: a chain that returns some packets and denies the
+ * rest is a filter, and so a ban.
  */
 export function isCatchAll({ verdict, conditions, isBehindReturn }: Clause): boolean {
   const isBroad = (condition: Condition): boolean => {
@@ -122,21 +124,21 @@ export function listExemptions(denial: Clause, earlier: readonly Clause[]): read
 
 /** Returns the destinations for which an ACCEPT or RETURN exempts all clients from a denial. */
 function findFullyExempt(exemption: Clause, denial: Clause): Destinations {
-  return isSelective(exemption) || !coversInterfaces(exemption, denial)
+  return matchesSomeClients(exemption) || !coversInterfaces(exemption, denial)
     ? []
-    : subtract(exemption.destinations, exemption.partlyReturned);
+    : subtract(exemption.destinations, exemption.partlyReturnedDestinations);
 }
 
 /**
- * Whether an ACCEPT or RETURN exempts all clients of some ports that cannot be read. It chooses no clients, and so is
- * no allow-list.
+ * Whether an ACCEPT or RETURN exempts all clients of some ports that cannot be read (`SomePorts`). It chooses no
+ * clients, and so is no allow-list.
  */
 function exemptsUnknownPorts(exemption: Clause, denial: Clause): boolean {
   return (
     selectsClients(exemption, 'SomePorts') &&
     !selectsClients(exemption, 'Sources', 'OtherSources', 'Rate', 'Unknown') &&
     coversInterfaces(exemption, denial) &&
-    exemption.partlyReturned.length === 0
+    exemption.partlyReturnedDestinations.length === 0
   );
 }
 
@@ -165,8 +167,8 @@ function findWithheld(catchAll: Clause, clauses: readonly Clause[]): Destination
  * Whether a rule has matches that cannot be read now, but that iptables may still have shown when our jumps were
  * placed.
  */
-const isOldUnreadableStep = ({ rule }: RuleStep): boolean => rule.modules.includes(oldUnreadableModule);
-const isOldUnreadable = ({ path }: Clause): boolean => path.some(isOldUnreadableStep);
+const isFormerlyReadableStep = ({ rule }: RuleStep): boolean => rule.modules.includes(formerlyReadableModule);
+const isFormerlyReadable = ({ path }: Clause): boolean => path.some(isFormerlyReadableStep);
 
 /**
  * Recovers the withheld destinations of a catch-all after some rules have become unreadable. Our jumps before the
@@ -187,7 +189,7 @@ function recallWithheld(
     return rules.slice(start, index).filter(isOpeningJump);
   });
   const conditions = denial.path.flatMap((step) =>
-    step.rule.conditions.filter(({ on }) => on !== 'clients' || !isOldUnreadableStep(step)),
+    step.rule.conditions.filter(({ on }) => on !== 'clients' || !isFormerlyReadableStep(step)),
   );
   if (jumps.length === 0 || !isCatchAll({ ...denial, conditions })) return undefined;
   const gated = jumps
@@ -198,7 +200,7 @@ function recallWithheld(
     ...gated,
     findWithheld(
       denial,
-      clauses.filter((clause) => clause === denial || !isOldUnreadable(clause)),
+      clauses.filter((clause) => clause === denial || !isFormerlyReadable(clause)),
     ),
   ]);
 }
@@ -207,7 +209,7 @@ function recallWithheld(
  * Finds how deep in the chains that lead to a denial our accepting jump must stand. That is the built-in chain (depth
  * 0), unless the chains on the way have rules that clients must meet first.
  */
-export function findOpeningDepth(
+export function findAcceptDepth(
   denial: Clause,
   earlier: readonly Clause[],
   isPassed: (other: Clause) => boolean,
@@ -226,25 +228,24 @@ function findOpening(
   catchAlls: ReadonlyMap<Clause, Destinations>,
 ): Opening | undefined {
   const index = clauses.indexOf(catchAll);
-  const openOver = (isNoise: (ban: Clause) => boolean): Opening | undefined => {
+  const openPast = (isNoise: (ban: Clause) => boolean): Opening | undefined => {
     const isPassed = (clause: Clause): boolean =>
       clause.verdict === 'Deny' &&
       (catchAlls.has(clause) || isNoise(clause)) &&
       coversInterfaces(clause, catchAll);
-    return openAt(
-      findOpeningDepth(catchAll, clauses.slice(0, index), isPassed),
-      catchAll,
-      clauses,
-      catchAlls,
-    );
+    return openAt(findAcceptDepth(catchAll, clauses.slice(0, index), isPassed), catchAll, clauses, catchAlls);
   };
   // The last chains of a firewall often drop noise, such as NetBIOS, before they log and deny. Our jump may precede
-  // such a rule if it withholds those ports, which has the same effect. If a ban leads to the same chain, no jump of
-  // ours can stand in that chain. The second attempt then also withholds the ports that the chain denies only to some
-  // clients.
-  return openOver((ban) => namesPort(ban) && !isSelective(ban)) ?? openOver(namesPort);
+  // such a rule if it withholds those ports, which has the same effect. The first attempt passes only rules that deny a
+  // port to all clients. It fails if the jump would have to stand in a chain to which a ban also leads. The second
+  // attempt then also passes the rules that deny a port only to some clients, and withholds those ports too.
+  return openPast((ban) => namesPort(ban) && !matchesSomeClients(ban)) ?? openPast(namesPort);
 }
 
+/**
+ * Returns the opening at this depth of the catch-all's path, or undefined if a jump there would skip a ban that names
+ * no port.
+ */
 function openAt(
   depth: number,
   catchAll: Clause,

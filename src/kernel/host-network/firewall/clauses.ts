@@ -1,4 +1,8 @@
-/** Flattens a built-in chain of the table `filter`, with the chains behind it, into what it does with new clients. */
+/**
+ * Flattens a built-in chain of the table `filter`, with the chains behind it, into what it does with new clients. A *destination*
+ * is the address, protocol and port that a client connects to. *Foreign* rules are those of other programs, and *cluster
+ * rules* those of kube-proxy and the pod network.
+ */
 import { isEqualJson, memoize } from '#base';
 import { allDestinations, narrowDestinations, subtract, type Destinations } from './destinations.ts';
 import {
@@ -30,15 +34,18 @@ export interface RuleStep {
 }
 
 /** The packets that get to a place in the firewall. */
-interface Reach {
+interface ReachingPackets {
   /** The jumps that lead there from the built-in chain. */
   readonly path: readonly RuleStep[];
   /** The conditions of all rules on the path. */
   readonly conditions: readonly Condition[];
   readonly destinations: Destinations;
-  /** The destinations for which an earlier RETURN has taken some of the clients away. */
-  readonly partlyReturned: Destinations;
-  /** Whether a RETURN precedes it in a chain other than the built-in one, or leads to the policy. */
+  /** The destinations for which an earlier RETURN has taken some of the clients out of the chain, but not all. */
+  readonly partlyReturnedDestinations: Destinations;
+  /**
+   * Whether an earlier RETURN in a user-defined chain has taken packets out of the way, or a RETURN in the built-in
+   * chain has led them to its policy.
+   */
   readonly isBehindReturn: boolean;
 }
 
@@ -46,7 +53,7 @@ interface Reach {
  * A rule that decides about new clients, with the packets that reach it. The rule is the last step of the path. A rule
  * that several paths lead to has one clause for each.
  */
-export interface Clause extends Reach {
+export interface Clause extends ReachingPackets {
   /** With `Unknown`, the target may do anything with the packet. */
   readonly verdict: 'Accept' | 'Deny' | 'Return' | 'Unknown';
   /** Whether any ACCEPT comes before it, also one for other packets. */
@@ -62,11 +69,14 @@ export function listClauses(
 ): { readonly clauses: readonly Clause[]; readonly hasAccept: boolean } {
   const clauses: Clause[] = [];
   let hasAccept = false;
-  const add = (verdict: Clause['verdict'], reach: Reach): void =>
+  const add = (verdict: Clause['verdict'], reach: ReachingPackets): void =>
     void clauses.push({ ...reach, verdict, isBehindAccept: hasAccept });
 
-  /** @returns whether packets can leave the chain by this rule */
-  const apply = (rule: ForeignRule, reach: Reach): boolean => {
+  /**
+   * Adds the clauses of one rule, and of the chain that it jumps to.
+   * @returns whether packets can return from the current chain by this rule
+   */
+  const apply = (rule: ForeignRule, reach: ReachingPackets): boolean => {
     const { target } = rule;
     if (target === 'RETURN') return true;
     if (isClusterRule(rule)) {
@@ -82,20 +92,21 @@ export function listClauses(
     return false;
   };
 
-  const walk = (chain: string, entry: Reach): void => {
-    let rest = entry;
+  const walk = (chain: string, entry: ReachingPackets): void => {
+    let remaining = entry;
     const rules = rulesOf(table, chain);
     for (const [index, rule] of rules.entries()) {
-      if (table.isOwn(rule.target) || isMovable(rule) || continuesList(rule, rules[index + 1])) continue;
-      const reach = enter(rest, { chain, index, rule });
+      if (table.isOwn(rule.target) || isIgnoredForPlacement(rule) || isRepeatedByNext(rule, rules[index + 1]))
+        continue;
+      const reach = narrowByRule(remaining, { chain, index, rule });
       if (isForClients(rule, root) && reach.destinations.length > 0 && apply(rule, reach)) {
         // A RETURN in a built-in chain sends these packets straight to its DROP policy, past our accepting jumps at the
         // end.
         if (table.dropPolicyChains.has(chain)) add('Deny', { ...reach, isBehindReturn: true });
         add('Return', reach);
-        rest = leave(rest, reach.destinations, rule);
+        remaining = withoutReturned(remaining, reach.destinations, rule);
       }
-      if (rule.target === 'RETURN' && chain !== root) rest = { ...rest, isBehindReturn: true };
+      if (rule.target === 'RETURN' && chain !== root) remaining = { ...remaining, isBehindReturn: true };
       hasAccept ||= !isClusterRule(rule) && listReachableRules([rule], table).some(isAccept);
     }
   };
@@ -104,7 +115,7 @@ export function listClauses(
     path: [],
     conditions: [],
     destinations: allDestinations,
-    partlyReturned: [],
+    partlyReturnedDestinations: [],
     isBehindReturn: false,
   });
   return { clauses, hasAccept };
@@ -114,10 +125,11 @@ export function listClauses(
  * Whether a rule is ignored when our jumps are placed. We move kube-proxy's jumps behind ours. Calico can be set to
  * keep its rules last, and would undo each move of ours.
  */
-export const isMovable = (rule: ForeignRule): boolean => isKubeProxyJump(rule) || isCalicoRule(rule);
+export const isIgnoredForPlacement = (rule: ForeignRule): boolean =>
+  isKubeProxyJump(rule) || isCalicoRule(rule);
 
 /** Of a list of rules that differ only in their sources, such as those of fail2ban, the last stands for all. */
-function continuesList(rule: ForeignRule, next: ForeignRule | undefined): boolean {
+function isRepeatedByNext(rule: ForeignRule, next: ForeignRule | undefined): boolean {
   return (
     selectsClients(rule, 'Sources') &&
     rule.target === next?.target &&
@@ -127,6 +139,7 @@ function continuesList(rule: ForeignRule, next: ForeignRule | undefined): boolea
   );
 }
 
+/** Whether a rule can match a new connection from another host. */
 function isForClients(rule: ForeignRule, root: RootChain): boolean {
   const missingOption = root === 'INPUT' ? '-o' : '-i';
   const isElsewhere = listInterfaces(rule).some(
@@ -135,7 +148,7 @@ function isForClients(rule: ForeignRule, root: RootChain): boolean {
   return matchesState(rule, 'NEW') && !selectsClients(rule, 'Nobody') && !isElsewhere;
 }
 
-function enter(reach: Reach, step: RuleStep): Reach {
+function narrowByRule(reach: ReachingPackets, step: RuleStep): ReachingPackets {
   const { conditions } = step.rule;
   return {
     ...reach,
@@ -146,12 +159,17 @@ function enter(reach: Reach, step: RuleStep): Reach {
 }
 
 /** Returns what is left for the next rules of a chain, after a rule has returned packets for these destinations. */
-function leave(rest: Reach, destinations: Destinations, rule: ForeignRule): Reach {
-  return isSelective(rule) || listInterfaces(rule).length > 0
-    ? { ...rest, partlyReturned: [...rest.partlyReturned, ...destinations] }
+function withoutReturned(
+  rest: ReachingPackets,
+  destinations: Destinations,
+  rule: ForeignRule,
+): ReachingPackets {
+  return matchesSomeClients(rule) || listInterfaces(rule).length > 0
+    ? { ...rest, partlyReturnedDestinations: [...rest.partlyReturnedDestinations, ...destinations] }
     : { ...rest, destinations: subtract(rest.destinations, destinations) };
 }
 
+/** Whether a packet can return from a chain with these rules, instead of being accepted or denied in it. */
 function canReturn(rules: readonly ForeignRule[], table: ForeignTable, depth = 0): boolean {
   for (const rule of rules) {
     const isFinal =
@@ -166,6 +184,7 @@ function canReturn(rules: readonly ForeignRule[], table: ForeignTable, depth = 0
 
 type HasConditions = Pick<Clause, 'conditions'>;
 
+/** Whether a rule selects clients in one of these ways; see `ClientSelection`. */
 export function selectsClients(
   { conditions }: HasConditions,
   ...selections: readonly ClientSelection[]
@@ -173,14 +192,17 @@ export function selectsClients(
   return conditions.some((condition) => condition.on === 'clients' && selections.includes(condition.value));
 }
 
-/** Whether a rule applies only to some clients, or may do so. */
-export const isSelective = (clause: HasConditions): boolean =>
+/**
+ * Whether a rule applies only to some clients, or may do so: it matches some sources, all but some (`OtherSources`), or
+ * a rate, or has a match that cannot be read (`SomePorts`, `Unknown`).
+ */
+export const matchesSomeClients = (clause: HasConditions): boolean =>
   selectsClients(clause, 'Sources', 'OtherSources', 'Rate', 'SomePorts', 'Unknown');
 
 export const namesPort = ({ conditions }: HasConditions): boolean =>
   conditions.some((condition) => condition.on === 'ports' && !condition.isNegated);
 
-/** Leaves out `! -i lo`, which holds for all clients. */
+/** Lists the interface matches (`-i`, `-o`) of a rule, without `! -i lo`, which holds for all clients. */
 export const listInterfaces = memoize(
   ({ conditions }: HasConditions): readonly (Match<string> & Pick<Condition, 'on'>)[] =>
     conditions.flatMap((condition) =>
@@ -216,7 +238,10 @@ function findInterface(clause: HasConditions): string | undefined {
   return listInterfaces(clause).find(({ value, isNegated }) => !isNegated && !value.endsWith('+'))?.value;
 }
 
-/** Whether both are reached by the same first steps. Each way to a rule has a `RuleStep` of its own. */
+/**
+ * Whether the paths of both clauses begin with the same steps. One comparison is enough, because each way to a rule has
+ * a `RuleStep` of its own.
+ */
 export function sharePath(a: Clause, b: Clause, steps: number): boolean {
   return steps === 0 || a.path[steps - 1] === b.path[steps - 1];
 }

@@ -71,8 +71,8 @@ function parseAddresses(text: string): Interval<bigint> {
 }
 
 /**
- * Splits an interval of addresses into networks. Unless it has all addresses, one of its ends was named by a rule, and
- * tells the family.
+ * Splits an interval of addresses into networks. The family is found from the ends of the interval: unless it has all
+ * addresses, a rule has named one of them.
  * @returns undefined for all addresses
  */
 export function listNetworks(addresses: Interval<bigint>): readonly Cidr[] | undefined {
@@ -119,17 +119,17 @@ export function intersects(a: Destinations, b: Destinations): boolean {
 
 export function subtract(from: Destinations, taken: Destinations): Destinations {
   const remaining: Block[] = [];
-  const work = from.map((block) => ({ block, near: taken })).toReversed();
+  const work = from.map((block) => ({ block, holes: taken })).toReversed();
   for (let next = work.pop(); next !== undefined; next = work.pop()) {
     const { block } = next;
-    const near = next.near.filter((hole) => blocksOverlap(block, hole));
+    const overlappingHoles = next.holes.filter((hole) => blocksOverlap(block, hole));
     // Lists of rules are often sorted, so cutting out the middle hole first halves the work.
-    const middle = near[near.length >> 1];
+    const middle = overlappingHoles[overlappingHoles.length >> 1];
     if (middle === undefined) remaining.push(block);
     else
       work.push(
         ...cutOut(block, middle)
-          .map((piece) => ({ block: piece, near }))
+          .map((piece) => ({ block: piece, holes: overlappingHoles }))
           .toReversed(),
       );
   }

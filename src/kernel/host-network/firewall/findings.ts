@@ -1,10 +1,12 @@
 /**
- * Finds the destinations whose clients a firewall treats otherwise than its owner probably expects. A *catch-all* is a
- * rule that denies whatever earlier rules have left, and the director may let clients pass it. Any other denial is a *ban*.
+ * Finds the destinations (address, protocol and port) whose clients a firewall treats otherwise than its owner probably
+ * expects. A *catch-all* is a rule that denies whatever earlier rules have left. The director may let clients pass it
+ * by an *opening*: an accepting jump just before it, from which some destinations may be `withheld`. Any other denial
+ * is a *ban*. A `Clause` is a rule together with the jumps that lead to it.
  */
-import { findOpeningDepth, isCatchAll, listExemptions, opensPort, type Firewall } from './catch-alls.ts';
+import { findAcceptDepth, isCatchAll, listExemptions, opensPort, type Firewall } from './catch-alls.ts';
 import {
-  isSelective,
+  matchesSomeClients,
   listInterfaces,
   matchesInterface,
   namesPort,
@@ -37,8 +39,10 @@ export interface Finding {
   /** The rule that exempts some clients from the denial. */
   readonly choice?: string;
   /** The arguments of iptables that put a rule before the denial, and behind the bans. */
-  readonly insertion: string;
-  /** Whether the denial is a ban only as long as no ACCEPT precedes it. */
+  readonly insertArguments: string;
+  /**
+   * Whether the denial is a ban only as long as no ACCEPT precedes it, so that adding one turns it into a catch-all.
+   */
   readonly becomesCatchAll: boolean;
 }
 
@@ -46,16 +50,16 @@ interface ArrivalContext {
   readonly firewall: Firewall;
   readonly device: string;
   /** Whether the director lets clients pass catch-alls. */
-  readonly isOpening: boolean;
+  readonly passesCatchAlls: boolean;
 }
 
 /** Stands for the policy DROP of INPUT. */
-const policy: Clause = {
+const dropPolicyClause: Clause = {
   verdict: 'Deny',
   path: [],
   conditions: [],
   destinations: allDestinations,
-  partlyReturned: [],
+  partlyReturnedDestinations: [],
   isBehindReturn: false,
   isBehindAccept: true,
 };
@@ -65,12 +69,18 @@ const destinationsOfAll = (clauses: readonly Clause[]): Destinations =>
 
 /** Follows the clients of one interface through INPUT. */
 export function listFindings(arrival: ArrivalContext): readonly Finding[] {
-  const { firewall, device, isOpening } = arrival;
-  const last = firewall.finalDeny ?? (firewall.dropsByPolicy ? policy : undefined);
+  const { firewall, device, passesCatchAlls } = arrival;
+  const lastDenial = firewall.finalDeny ?? (firewall.dropsByPolicy ? dropPolicyClause : undefined);
   const findings: Finding[] = [];
+  // The destinations whose clients an earlier rule has already accepted or denied.
   const decided: Destinations[number][] = [];
-  for (const [index, clause] of [...firewall.reachable, ...(last === undefined ? [] : [last])].entries()) {
+  for (const [index, clause] of [
+    ...firewall.reachable,
+    ...(lastDenial === undefined ? [] : [lastDenial]),
+  ].entries()) {
     if (clause.verdict === 'Accept') decided.push(...findFullyMatched(clause, device));
+    // A denial counts only if it hits the ordinary client. One for some sources, a rate or unreadable matches is
+    // skipped.
     if (
       clause.verdict !== 'Deny' ||
       !matchesInterface(clause, device) ||
@@ -78,32 +88,33 @@ export function listFindings(arrival: ArrivalContext): readonly Finding[] {
     )
       continue;
     const exemptions = listExemptions(clause, firewall.reachable.slice(0, index));
-    const returning = clause === policy ? [] : exemptions.filter(({ verdict }) => verdict === 'Return');
-    const reaching = subtract(
+    const returnRules =
+      clause === dropPolicyClause ? [] : exemptions.filter(({ verdict }) => verdict === 'Return');
+    const reachingDestinations = subtract(
       subtract(clause.destinations, decided),
-      returning.flatMap((rule) => findFullyMatched(rule, device)),
+      returnRules.flatMap((rule) => findFullyMatched(rule, device)),
     );
-    if (reaching.length === 0) continue;
-    const accepting = exemptions.filter(
-      (rule) => rule.verdict === 'Accept' && intersects(rule.destinations, reaching),
+    if (reachingDestinations.length === 0) continue;
+    const acceptRules = exemptions.filter(
+      (rule) => rule.verdict === 'Accept' && intersects(rule.destinations, reachingDestinations),
     );
-    const filtering = selectsClients(clause, 'OtherSources') ? [...returning, clause] : returning;
-    const reached = { denial: clause, index, reaching, accepting, filtering };
+    const filterRules = selectsClients(clause, 'OtherSources') ? [...returnRules, clause] : returnRules;
+    const reached = { denial: clause, index, reachingDestinations, acceptRules, filterRules };
     const described = { device, isForAllVips: false, ...describeDenial(reached, arrival) };
-    for (const found of clause === last && isOpening
+    for (const found of clause === lastDenial && passesCatchAlls
       ? listBypassed(reached, device)
       : listDenied(reached, arrival))
       if (found.destinations.length > 0) findings.push({ ...described, ...found });
-    decided.push(...subtract(clause.destinations, destinationsOfAll(filtering)));
+    decided.push(...subtract(clause.destinations, destinationsOfAll(filterRules)));
   }
   return findings;
 }
 
 /** Returns the destinations for which a clause matches all clients of an interface. */
 function findFullyMatched(clause: Clause, device: string): Destinations {
-  return isSelective(clause) || !matchesInterface(clause, device)
+  return matchesSomeClients(clause) || !matchesInterface(clause, device)
     ? []
-    : subtract(clause.destinations, clause.partlyReturned);
+    : subtract(clause.destinations, clause.partlyReturnedDestinations);
 }
 
 /** A denial, and the clients that get to it. */
@@ -111,27 +122,33 @@ interface ReachedDenial {
   readonly denial: Clause;
   readonly index: number;
   /** The destinations for which some clients get as far as the denial. */
-  readonly reaching: Destinations;
+  readonly reachingDestinations: Destinations;
   /** The ACCEPTs before it. */
-  readonly accepting: readonly Clause[];
+  readonly acceptRules: readonly Clause[];
   /**
    * The RETURNs before it, and the denial itself if it exempts some sources. They let some clients go on to later
    * rules.
    */
-  readonly filtering: readonly Clause[];
+  readonly filterRules: readonly Clause[];
 }
 
 type PartialFinding = Pick<Finding, 'reason' | 'destinations' | 'choice'> & Partial<Finding>;
 
-function listBypassed({ reaching, accepting }: ReachedDenial, device: string): readonly PartialFinding[] {
-  return accepting.filter(namesPort).map((rule) => {
+/**
+ * Lists the ports to which the firewall admits only some clients, although the director lets all pass the last denial.
+ */
+function listBypassed(
+  { reachingDestinations, acceptRules }: ReachedDenial,
+  device: string,
+): readonly PartialFinding[] {
+  return acceptRules.filter(namesPort).map((rule) => {
     const isBySource = selectsClients(rule, 'Sources', 'OtherSources') || !matchesInterface(rule, device);
-    const limited = isBySource
+    const limitedDestinations = isBySource
       ? rule.destinations
-      : intersect(rule.destinations, unite([rule.partlyReturned]));
+      : intersect(rule.destinations, unite([rule.partlyReturnedDestinations]));
     return {
       reason: 'FirewallBypassed',
-      destinations: intersect(reaching, limited),
+      destinations: intersect(reachingDestinations, limitedDestinations),
       choice: quoteRule(rule),
     };
   });
@@ -141,59 +158,65 @@ function listBypassed({ reaching, accepting }: ReachedDenial, device: string): r
 const limitsFloods = ({ path }: Clause): boolean =>
   path.some(({ rule }) => rule.modules.some((name) => name.endsWith('limit')));
 
+/**
+ * Lists the destinations that a denial closes for all clients or for most, and those that the director opens. A limit
+ * to some clients is reported only if the owner may not have meant it for that port.
+ */
 function listDenied(
-  { denial, index, reaching, accepting, filtering }: ReachedDenial,
-  { firewall, device, isOpening }: ArrivalContext,
+  { denial, index, reachingDestinations, acceptRules, filterRules }: ReachedDenial,
+  { firewall, device, passesCatchAlls }: ArrivalContext,
 ): readonly PartialFinding[] {
-  const opening = isOpening ? firewall.openings.find(({ catchAll }) => catchAll === denial) : undefined;
-  const denied = opening === undefined ? reaching : intersect(reaching, opening.withheld);
+  const opening = passesCatchAlls ? firewall.openings.find(({ catchAll }) => catchAll === denial) : undefined;
+  const denied =
+    opening === undefined ? reachingDestinations : intersect(reachingDestinations, opening.withheld);
   const byInterface = listInterfaces(denial).some(({ isNegated }) => isNegated) ? [denial] : [];
-  const choosing = [...accepting, ...byInterface, ...filtering];
+  const exemptingRules = [...acceptRules, ...byInterface, ...filterRules];
   const found: PartialFinding[] = [
-    { reason: 'FirewallClosed', destinations: subtract(denied, destinationsOfAll(choosing)) },
-    { reason: 'FirewallPassed', destinations: subtract(reaching, denied) },
+    { reason: 'FirewallClosed', destinations: subtract(denied, destinationsOfAll(exemptingRules)) },
+    { reason: 'FirewallPassed', destinations: subtract(reachingDestinations, denied) },
   ];
   if (denial.conditions.some(({ on }) => on === 'destination') || namesPort(denial)) return found;
   const openedLater = destinationsOfAll(firewall.clauses.slice(index).filter(opensPort));
-  const forPorts = choosing.filter(namesPort);
-  const intended = [
-    ...forPorts.filter((rule) => matchesInterface(rule, device)),
-    ...filtering.filter(limitsFloods),
+  const portRules = exemptingRules.filter(namesPort);
+  const deliberateRules = [
+    ...portRules.filter((rule) => matchesInterface(rule, device)),
+    ...filterRules.filter(limitsFloods),
   ];
-  let unexplained = subtract(denied, destinationsOfAll(intended));
+  let unexplained = subtract(denied, destinationsOfAll(deliberateRules));
   // An ACCEPT for a port on another interface admits nobody on this one. libvirt, for example, opens port 53 for its
   // own bridge.
-  const elsewhere = forPorts.filter((rule) => !matchesInterface(rule, device));
-  for (const rule of [...elsewhere, ...choosing.filter((each) => !namesPort(each))]) {
-    const chosen = intersect(unexplained, rule.destinations);
-    const isFilter = filtering.includes(rule);
-    if (chosen.length === 0) continue;
+  const otherInterfaceRules = portRules.filter((rule) => !matchesInterface(rule, device));
+  for (const rule of [...otherInterfaceRules, ...exemptingRules.filter((each) => !namesPort(each))]) {
+    const restrictedDestinations = intersect(unexplained, rule.destinations);
+    const isFilter = filterRules.includes(rule);
+    if (restrictedDestinations.length === 0) continue;
     const restricts = { reason: 'FirewallRestricts', choice: quoteRule(rule) } as const;
     const isForAllVips = !isFilter && !namesPort(rule);
-    found.push({ ...restricts, destinations: subtract(chosen, openedLater), isForAllVips });
+    found.push({ ...restricts, destinations: subtract(restrictedDestinations, openedLater), isForAllVips });
     // A filter, such as a chain that returns trusted clients, is meant to precede the ACCEPT for a port, so that is not
     // reported.
-    if (!isFilter) found.push({ ...restricts, destinations: intersect(chosen, openedLater) });
+    if (!isFilter) found.push({ ...restricts, destinations: intersect(restrictedDestinations, openedLater) });
     unexplained = subtract(unexplained, rule.destinations);
   }
   return found;
 }
 
 function describeDenial(
-  { denial, reaching, filtering }: ReachedDenial,
-  { firewall, isOpening }: ArrivalContext,
-): Pick<Finding, 'denial' | 'insertion' | 'becomesCatchAll'> {
-  // The suggested ACCEPT goes before any RETURN. Behind it, the ACCEPT would take only some clients, and so close the
-  // port for the others.
-  const first = filtering.find(({ destinations }) => intersects(destinations, reaching)) ?? denial;
+  { denial, reachingDestinations, filterRules }: ReachedDenial,
+  { firewall, passesCatchAlls }: ArrivalContext,
+): Pick<Finding, 'denial' | 'insertArguments' | 'becomesCatchAll'> {
+  // The suggested ACCEPT goes before any RETURN. Behind a RETURN, it would take only some clients, and so close the
+  // port for the others. It stands as high in the chains as it can without skipping a ban.
+  const first =
+    filterRules.find(({ destinations }) => intersects(destinations, reachingDestinations)) ?? denial;
   const earlier = firewall.clauses.slice(0, firewall.clauses.indexOf(first));
   const place = first.path.at(
-    findOpeningDepth(first, earlier, (rule) => !isSelective(rule) && namesPort(rule)),
+    findAcceptDepth(first, earlier, (rule) => !matchesSomeClients(rule) && namesPort(rule)),
   );
   return {
     denial: quoteRule(denial),
-    insertion: place === undefined ? '-A INPUT' : `-I ${place.chain} ${place.index + 1}`,
-    becomesCatchAll: isOpening && isCatchAll(denial) && !denial.isBehindAccept,
+    insertArguments: place === undefined ? '-A INPUT' : `-I ${place.chain} ${place.index + 1}`,
+    becomesCatchAll: passesCatchAlls && isCatchAll(denial) && !denial.isBehindAccept,
   };
 }
 

@@ -13,7 +13,8 @@ export type Interval<Point> = readonly [first: Point, last: Point];
  *
  * - `Nobody`: it takes only other packets, such as those from loopback or to a multicast group.
  * - `Everybody`: it tests something that holds for all clients, such as `--dst-type LOCAL`.
- * - `RuleInputs`, `OtherSources`: some addresses, or all but some.
+ * - `Sources`: some addresses.
+ * - `OtherSources`: all but some addresses.
  * - `Rate`: any client, up to the rate of `-m limit`.
  * - `SomePorts`: all clients, but the parser cannot tell of which ports.
  * - `Unknown`: the parser cannot tell.
@@ -30,7 +31,7 @@ export type Condition =
 export interface ForeignRule {
   /** Without `-A CHAIN`. */
   readonly text: string;
-  /** A packet must meet all. Matches that change nothing, such as comments, have none. */
+  /** A packet must meet all. A match that selects no packets in particular, such as a comment, gives no condition. */
   readonly conditions: readonly Condition[];
   /** The names behind `-m`. */
   readonly modules: readonly string[];
@@ -43,12 +44,15 @@ export interface ForeignRule {
 export const unreadableVerdict = 'UNREADABLE';
 
 /**
- * A placeholder module. It stands for matches that cannot be read now, but that iptables may have shown when our jumps
- * were placed.
+ * The name of a placeholder match module. It stands for matches that iptables cannot print now, but may have printed
+ * when we placed our jumps among these rules.
  */
-export const oldUnreadableModule = 'unreadable-old';
+export const formerlyReadableModule = 'unreadable-old';
 
-/** A placeholder module. It stands for an unreadable match of nothing but the protocol and the destination port. */
+/**
+ * The name of a placeholder match module. It stands for an unreadable match of only the protocol and the destination
+ * port.
+ */
 export const unreadablePortsModule = 'unreadable-ports';
 
 /**
@@ -94,13 +98,16 @@ export function parseForeignRule(text: string): ForeignRule {
   return { text, conditions, modules, target: '', isGoto: false };
 }
 
-/** Any other module may select clients even without an option, as `-m socket` does. */
+/**
+ * The match modules that the parser understands. Any other may select clients even without an option, as `-m socket`
+ * does.
+ */
 const knownModules: ReadonlySet<string> = new Set(
   'addrtype comment conntrack geoip iprange limit mac multiport pkttype recent sctp set state tcp udp'.split(
     ' ',
   ),
 );
-/** Most of these belong to `-m recent --set`, which only records the client. */
+/** Options that select no packets. Most of them belong to `-m recent --set`, which only records the client. */
 const neutralOptions: ReadonlySet<string> = new Set(
   '--comment --limit-burst --set --name --mask --rsource'.split(' '),
 );

@@ -1,6 +1,9 @@
 import { parseForeignRule, type ForeignRule } from './foreign-rule.ts';
 
-/** The chains of one table that are not ours. They include our jumps, so an index is that of the kernel. */
+/**
+ * The chains of one iptables table that are not ours. Their rules include our jumps, so that the index of a rule is its
+ * place in the kernel's chain.
+ */
 export interface ForeignTable {
   readonly chains: ReadonlyMap<string, readonly ForeignRule[]>;
   /** The chains with the policy DROP. */
@@ -64,7 +67,10 @@ const clusterChains = new RegExp(
   ].join('|')})$`,
 );
 
-/** Whether kube-proxy or a pod network has written the rule. kube-router and Kube-OVN also accept in INPUT itself. */
+/**
+ * Whether kube-proxy or a pod network has written the rule. kube-router and Kube-OVN also accept packets directly in
+ * INPUT, and those rules are recognised by their mark or ipset.
+ */
 export const isClusterRule = (rule: ForeignRule): boolean =>
   isCalicoRule(rule) ||
   clusterChains.test(rule.target) ||

@@ -38,7 +38,7 @@ export function findDenyingChains({ nat, filter }: ForeignTables): readonly Host
 }
 
 /** Whether a foreign rule in PREROUTING translates addresses before one of our rules is reached. */
-export function isTranslatedFirst({ nat }: ForeignTables): boolean {
+export function hasEarlierForeignDnat({ nat }: ForeignTables): boolean {
   const rules = rulesOf(nat, 'PREROUTING');
   const ownJumpIndex = rules.findIndex(({ target }) => nat.isOwn(target));
   return ownJumpIndex > 0 && listReachableRules(rules.slice(0, ownJumpIndex), nat).some(isTranslation);
@@ -70,10 +70,10 @@ export function acceptsInMangle({ mangle }: ForeignTables): boolean {
 }
 
 /**
- * Whether the messages between directors must stay tracked. A foreign firewall might reject connection sync only
- * because it is untracked, if one rule treats NEW packets better, and one denies untracked packets before our accepting
- * rules are reached. Our rules are sure to precede only a policy, or a DROP or REJECT without matches. A match that is
- * not understood is taken to apply.
+ * Whether the UDP messages between directors (connection sync) must stay tracked by conntrack. That is so if a foreign
+ * firewall might deny them only for being untracked: it has one rule that favours NEW packets, and another that denies
+ * untracked packets before our accepting rules are reached. Our rules are sure to precede only a policy, or a DROP or
+ * REJECT without matches. A match that is not understood is taken to apply.
  */
 export function needsTrackedPeers({ filter, mangle }: ForeignTables): boolean {
   return [filter, mangle].some((wholeTable) => {
@@ -86,10 +86,10 @@ export function needsTrackedPeers({ filter, mangle }: ForeignTables): boolean {
           (rule.target === 'RETURN' ||
             listReachableRules([rule], table).some(({ target }) => /^(?:ACCEPT|MARK)$/.test(target)));
     return ['PREROUTING', 'INPUT', 'OUTPUT', 'POSTROUTING'].some((root) => {
-      const early = rulesOf(table, root).filter(
+      const earlyRules = rulesOf(table, root).filter(
         (rule) => wholeTable !== filter || !isUnconditionalDenial(rule),
       );
-      const reached = listReachableRules(early, table);
+      const reached = listReachableRules(earlyRules, table);
       return (
         reached.some(prefersNew) && reached.some((rule) => isDenial(rule) && matchesState(rule, 'UNTRACKED'))
       );
@@ -106,9 +106,13 @@ function mayMatchSync({ conditions }: ForeignRule): boolean {
   });
 }
 
-/** Finds out what foreign rules do with the conntrack states of our clients' packets. */
+/**
+ * Finds out what foreign rules do with the conntrack states of our clients' packets. `TestsNew`: a rule treats a new
+ * connection otherwise than an untracked packet. `DropsInvalid`: INVALID packets are dropped before our chains can
+ * accept them, which are LVS-GUARD in INPUT and LVS-ANSWER in FORWARD.
+ */
 export function findStateRules({ filter, mangle }: ForeignTables): readonly FirewallStateRule[] {
-  const early = listReachableRules(
+  const mangleRules = listReachableRules(
     ['PREROUTING', 'INPUT', 'FORWARD'].flatMap((name) => rulesOf(mangle, name)),
     mangle,
   );
@@ -132,10 +136,10 @@ export function findStateRules({ filter, mangle }: ForeignTables): readonly Fire
     !(rule.target.startsWith('KUBE-') && isClusterRule(rule)) &&
     (rule.target === 'CONNMARK' || matchesState(rule, 'NEW') !== matchesState(rule, 'UNTRACKED'));
   const found: FirewallStateRule[] = [];
-  if ([...early, ...listReachableRules(rulesOf(filter, 'INPUT'), filter)].some(testsNew))
+  if ([...mangleRules, ...listReachableRules(rulesOf(filter, 'INPUT'), filter)].some(testsNew))
     found.push('TestsNew');
   if (
-    dropsInvalid(early, mangle) ||
+    dropsInvalid(mangleRules, mangle) ||
     dropsInvalid([...rulesBefore('INPUT', 'LVS-GUARD'), ...rulesBefore('FORWARD', 'LVS-ANSWER')], filter)
   )
     found.push('DropsInvalid');

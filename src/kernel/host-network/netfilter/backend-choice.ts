@@ -13,24 +13,30 @@ export interface BackendUse {
   readonly hasRules: boolean;
   /** Whether it has chains or jumps of a director. */
   readonly hasOurs: boolean;
-  /** The kubelet creates this chain to tell containers which backend the node uses. */
+  /** Whether it has the chain KUBE-IPTABLES-HINT, by which the kubelet tells containers which backend the node uses. */
   readonly hasHint: boolean;
   /** Whether a firewall there lets no client or response pass unless we open it. */
   readonly isClosing: boolean;
-  /** Whether a catch-all stops what the host forwards or sends, such as the responses of NAT servers. */
+  /**
+   * Whether a rule or policy that denies all the rest stops what the host forwards or sends, such as the responses of
+   * NAT servers.
+   */
   readonly closesTransit: boolean;
-  /** Whether PREROUTING leads to DNAT, as for Docker's ports. We can keep that from the VIPs only in its own backend. */
+  /**
+   * Whether PREROUTING leads to DNAT, as for Docker's ports. We can protect the VIPs from it only in the same backend.
+   */
   readonly hasDnat: boolean;
 }
 
 export function readBackendUse(commands: IptablesCommands, backend: NetfilterBackend): BackendUse {
-  const texts = saveOrNothing(commands, backend);
+  const texts = trySaveRules(commands, backend);
   const has = (pattern: RegExp): boolean => texts.some((text) => pattern.test(text));
   const tables = texts.map((text) => parseForeignTables(text, (chain) => ownChainPattern.test(chain)));
   const ownTables = tables.map(findOwnRules);
   const isClosing =
     has(/^:(?:INPUT|FORWARD) DROP/m) ||
     ownTables.some((tables) => {
+      // `openings` are the places where we would have to accept our traffic before a rule that denies all the rest.
       const { finalDeny, openings = [] } = tables.get('filter')?.firewall ?? {};
       return finalDeny !== undefined || openings.length > 0;
     });
@@ -46,7 +52,7 @@ export function readBackendUse(commands: IptablesCommands, backend: NetfilterBac
   };
 }
 
-function saveOrNothing(commands: IptablesCommands, backend: NetfilterBackend): readonly string[] {
+function trySaveRules(commands: IptablesCommands, backend: NetfilterBackend): readonly string[] {
   try {
     const texts = commands.runNow(commands.save(backend));
     return ipFamilies.map((family) => texts[family]);
@@ -60,24 +66,24 @@ function saveOrNothing(commands: IptablesCommands, backend: NetfilterBackend): r
 /**
  * Chooses the backend in which the rules of other programs could harm our clients, because only there can we open a
  * firewall or precede a DNAT rule. docs/reference/kube-proxy.md lists the criteria in their order.
- * @param host the backend of plain `iptables`
+ * @param hostBackend the backend of plain `iptables`
  */
 export function chooseBackend(
-  host: NetfilterBackend,
+  hostBackend: NetfilterBackend,
   read: (backend: NetfilterBackend) => BackendUse,
 ): NetfilterBackend {
   const legacy = read('legacy');
-  if (host === 'nft' && !Object.values(legacy).includes(true)) return host;
+  if (hostBackend === 'nft' && !Object.values(legacy).includes(true)) return hostBackend;
   const nft = read('nft');
   const onlyWith = (indicator: keyof BackendUse): NetfilterBackend | undefined =>
     legacy[indicator] === nft[indicator] ? undefined : nft[indicator] ? 'nft' : 'legacy';
-  if (legacy.hasOurs || nft.hasOurs) return onlyWith('hasOurs') ?? host;
+  if (legacy.hasOurs || nft.hasOurs) return onlyWith('hasOurs') ?? hostBackend;
   if (onlyWith('isClosing') === 'legacy') return 'legacy';
   return (
     onlyWith('hasHint') ??
     (legacy.isClosing ? 'legacy' : onlyWith('isClosing')) ??
     onlyWith('closesTransit') ??
     onlyWith('hasDnat') ??
-    (onlyWith('hasRules') === 'legacy' ? 'legacy' : host)
+    (onlyWith('hasRules') === 'legacy' ? 'legacy' : hostBackend)
   );
 }

@@ -41,13 +41,13 @@ const families = {
 } as const;
 const IPPROTO_TCP = 6;
 const IPPROTO_VRRP = 112;
-/** The default of `nf_conntrack_generic_timeout`. */
-const advertSeconds = 600;
+/** The timeout of the entry for VRRP adverts. It is the default of `nf_conntrack_generic_timeout`. */
+const advertTimeoutSeconds = 600;
 /** IPS_SEEN_REPLY, IPS_ASSURED and IPS_CONFIRMED. */
 const establishedStatus = 0b1110;
 const IPS_DST_NAT = 0b100000;
 /** IPS_SEEN_REPLY, IPS_SRC_NAT and IPS_DST_NAT. */
-const servedStatus = 0b110010;
+const repliedOrNatStatus = 0b110010;
 const TCP_CONNTRACK_ESTABLISHED = 3;
 const TCP_CONNTRACK_CLOSE_WAIT = 5;
 const IP_CT_TCP_FLAG_BE_LIBERAL = 8;
@@ -79,10 +79,11 @@ export function responseTuple({ rip, serverPort, vip, sourcePort }: SourceNatEnt
 }
 
 /**
- * Lists our SNAT entries of both families. The kernel filters them by their mark.
+ * Lists our SNAT entries of both families. The kernel filters them by their mark. The marks of this host's entries and
+ * of replicas differ only in the lowest bit.
  * @param withReplicas whether to include the copies of other directors' entries
  */
-export function listRequest(withReplicas: boolean): NetlinkRequest {
+export function listSourceNatRequest(withReplicas: boolean): NetlinkRequest {
   return markRequest('IPCTNL_MSG_CT_GET', sourceNatMarks.own, withReplicas ? 0xfffffffe : undefined);
 }
 
@@ -158,7 +159,7 @@ export function assureAdvertsRequest(localAddress: IpAddress, peer: IpAddress): 
         nest(writer, CTA_TUPLE.PROTO, () => writer.attributeU8(CTA_PROTO.NUM, IPPROTO_VRRP));
       });
     writer.attributeU32be(CTA.STATUS, establishedStatus);
-    writer.attributeU32be(CTA.TIMEOUT, advertSeconds);
+    writer.attributeU32be(CTA.TIMEOUT, advertTimeoutSeconds);
   });
   return { ...assure, flags: NLM_F_CREATE };
 }
@@ -181,7 +182,7 @@ export function decodeServedConnection(message: MessageReader): Tuple | undefine
 /** Lists the entries without a response or NAT. Linux before 5.15 ignores this filter. */
 export const listUntranslatedRequest = request('IPCTNL_MSG_CT_GET', undefined, (writer) => {
   writer.attributeU32be(CTA.STATUS, 0);
-  writer.attributeU32be(CTA.STATUS_MASK, servedStatus);
+  writer.attributeU32be(CTA.STATUS_MASK, repliedOrNatStatus);
 });
 
 /**
@@ -190,7 +191,7 @@ export const listUntranslatedRequest = request('IPCTNL_MSG_CT_GET', undefined, (
  */
 export function decodeUntranslated(message: MessageReader): Tuple | undefined {
   const { original, status, mark } = readEntry(message);
-  return (status & servedStatus) === 0 && mark === 0 && original?.destinationPort !== 0
+  return (status & repliedOrNatStatus) === 0 && mark === 0 && original?.destinationPort !== 0
     ? original
     : undefined;
 }

@@ -15,7 +15,7 @@ import {
   decodeSourceNat,
   decodeUntranslated,
   listAllRequest,
-  listRequest,
+  listSourceNatRequest,
   listUntranslatedRequest,
   markRequest,
   renewRequest,
@@ -46,33 +46,37 @@ export class ConntrackTable {
 
   /** Lists the connections on which data can still flow, in small parts. @throws LvsError */
   list(withReplicas: boolean): AsyncIterable<readonly ObservedSourceNat[]> {
-    return dumpInBackground(this.#options, listRequest(withReplicas), (message) => {
+    return dumpInBackground(this.#options, listSourceNatRequest(withReplicas), (message) => {
       const entry = decodeSourceNat(message);
       return entry?.state === 'Other' ? undefined : entry;
     });
   }
 
-  /** Lists the open TCP connections that this host translates, whatever their source address. @throws LvsError */
+  /**
+   * Lists the open TCP connections that IPVS on this host sends to NAT servers, with or without SNAT.
+   * @throws LvsError
+   */
   listServed(): AsyncIterable<readonly Pick<Tuple, 'destination' | 'destinationPort'>[]> {
     return dumpInBackground(this.#options, listAllRequest, decodeServedConnection);
   }
 
   /**
-   * Creates or renews the local copy of another director's SNAT entry. Entries that block it are deleted, such as those
-   * of packets that arrived before it. The kernel allows each tuple once, so two clients never share a source port.
+   * Creates or renews the local copy (replica) of another director's SNAT entry. Entries that already have one of its
+   * tuples are deleted, such as those of packets that arrived before it. The kernel allows each tuple once, so two
+   * clients never share a source port.
    * @param hasVip whether this host has the VIP. Its own translations then win, because they may be newer.
    * @throws LvsError
    */
   replicate(entry: SourceNatEntry, seconds: number, hasVip: boolean): void {
-    const request = this.#find(requestTuple(entry));
-    if (typeof request === 'object' && isSameTranslation(request, entry)) {
+    const requestEntry = this.#find(requestTuple(entry));
+    if (typeof requestEntry === 'object' && isSameTranslation(requestEntry, entry)) {
       if (!hasVip) this.#send(renewRequest(entry, seconds));
       return;
     }
-    const response = this.#find(responseTuple(entry));
-    if (hasVip && (typeof request === 'object' || typeof response === 'object')) return;
-    if (request !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
-    if (response !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
+    const responseEntry = this.#find(responseTuple(entry));
+    if (hasVip && (typeof requestEntry === 'object' || typeof responseEntry === 'object')) return;
+    if (requestEntry !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
+    if (responseEntry !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
     this.#send(createRequest(entry, seconds));
   }
 
@@ -101,7 +105,10 @@ export class ConntrackTable {
     return false;
   }
 
-  /** Deletes some of the entries that have neither a response nor NAT. @throws LvsError */
+  /**
+   * Deletes the entries that have seen neither a response nor NAT, and that `isStale` selects.
+   * @throws LvsError
+   */
   async deleteUntranslated(isStale: (request: Tuple) => boolean): Promise<void> {
     for await (const found of dumpInBackground(this.#options, listUntranslatedRequest, decodeUntranslated))
       for (const tuple of found.filter(isStale)) {
@@ -131,6 +138,9 @@ export class ConntrackTable {
     this.#connection = undefined;
   }
 
+  /**
+   * Returns the entry with this tuple: one of our SNAT entries, `Foreign` for any other, or undefined if there is none.
+   */
   #find(tuple: Tuple): ObservedSourceNat | 'Foreign' | undefined {
     return this.#send(tupleRequest('IPCTNL_MSG_CT_GET', tuple))[0];
   }

@@ -17,19 +17,19 @@ import {
 } from '../rules/chain-parts.ts';
 import { findOwnRules, movesJumps, normalizeSpelling } from '../rules/saved-rules.ts';
 import type { HostChainName, NatChainName, FirewallStateRule } from '../types.ts';
-import type { Steps } from './run-command.ts';
+import type { CommandSteps } from './run-command.ts';
 import {
   copySubstring,
   formatChains,
   listLines,
-  traceTranslations,
+  traceDnatPath,
   type SavedChain,
   type SavedChains,
 } from './saved-chains.ts';
 import { ownChainPattern } from '../own-chains.ts';
 
 /** Reads those of the named chains that exist. */
-export type ReadChains = (table: TableName, names: readonly string[]) => Steps<SavedChains>;
+export type ReadChains = (table: TableName, names: readonly string[]) => CommandSteps<SavedChains>;
 
 const isOwn = (chain: string): boolean => ownChainPattern.test(chain);
 const isBuiltIn = (chain: string): boolean => /^(?:PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING)$/.test(chain);
@@ -39,26 +39,29 @@ const byTable = <Value>(make: () => Value) => ({ filter: make(), mangle: make(),
 
 /**
  * The in-memory copy of one IP family's iptables rules: our chains, and those of other programs (foreign chains) that
- * can concern us. Methods that return `Steps` yield the commands that they need run, or nothing to give the event loop
- * a turn.
+ * can concern us. Methods that return `CommandSteps` are generators. They yield the commands that the caller must run
+ * for them, or an empty list to give the event loop a turn.
  */
 export class FamilyMirror {
   /** The chains in which foreign rules deny packets. */
   denyingChains: readonly HostChainName[] = [];
   /** The foreign rules of INPUT, if they deny clients. The object keeps its identity while unchanged. */
   firewall: RuleTable['firewall'];
-  // This and the next three fields are the results of the functions in host-firewall.ts.
+  // Whether a foreign firewall would deny the directors' messages if they were untracked.
   needsTrackedPeers = false;
+  // Whether a foreign rule can accept packets in PREROUTING of `mangle`, so that they skip ours.
   acceptsInMangle = false;
+  // The built-in chains of `nat` in which our jumps precede all foreign rules.
   leadingNatChains: readonly NatChainName[] = [];
+  // What the foreign rules do with the states of conntrack, such as dropping INVALID packets.
   stateRules: readonly FirewallStateRule[] = [];
   readonly #own = byTable(() => new Map<string, readonly string[]>());
   readonly #foreign = byTable((): SavedChains => new Map());
   /** Our chains that were written while a read was under way. What that read returns for them is outdated. */
   #overwritten = byTable(() => new Set<string>());
   /**
-   * The foreign chains of `nat` that decide whether PREROUTING leads to DNAT, and the PREROUTING from which they were
-   * traced.
+   * The foreign chains of `nat` that decide whether PREROUTING leads to DNAT. They are found by following (*tracing*)
+   * its jumps, and `#tracedFrom` is the copy of PREROUTING at that time.
    */
   #traced: SavedChains = new Map();
   #tracedFrom: SavedChain | undefined;
@@ -99,6 +102,7 @@ export class FamilyMirror {
     return traced !== undefined && (chain !== 'KUBE-SERVICES' || traced.text === '');
   }
 
+  /** Updates the copy after our own write has turned `have` into `want`. */
   noteWrite(want: RuleTables, have: RuleTables): void {
     for (const table of tableNames) {
       const [{ chains }, before] = [want.get(table) ?? emptyTable, have.get(table) ?? emptyTable];
@@ -117,7 +121,7 @@ export class FamilyMirror {
   }
 
   /** Replaces the copy of a table. */
-  *load(table: TableName, chains: SavedChains): Steps<void> {
+  *load(table: TableName, chains: SavedChains): CommandSteps<void> {
     yield* this.#store(
       table,
       [...this.listChains(table).filter((name) => !chains.has(name)), ...chains.keys()],
@@ -131,7 +135,7 @@ export class FamilyMirror {
   }
 
   /** Reads some chains of a table again. */
-  *update(table: TableName, names: readonly string[], read: ReadChains): Steps<void> {
+  *update(table: TableName, names: readonly string[], read: ReadChains): CommandSteps<void> {
     const chains = yield* read(table, names);
     yield* this.#store(table, names, chains);
     const isTraceStale =
@@ -143,8 +147,8 @@ export class FamilyMirror {
     });
   }
 
-  /** Draws the conclusions from the foreign chains, if any has changed. */
-  *analyse(isLarge: boolean): Steps<void> {
+  /** Computes the public fields and the places of our jumps from the foreign chains, if any has changed. */
+  *analyse(isLarge: boolean): CommandSteps<void> {
     if (this.#isAnalysed) return;
     const text = tableNames
       .map((name) =>
@@ -165,7 +169,7 @@ export class FamilyMirror {
     this.#isAnalysed = true;
   }
 
-  *#store(table: TableName, names: readonly string[], chains: SavedChains): Steps<void> {
+  *#store(table: TableName, names: readonly string[], chains: SavedChains): CommandSteps<void> {
     for (const [index, name] of names.entries()) {
       if (index % chainsPerStep === chainsPerStep - 1) yield [];
       // A gate, our chain that returns some ports to a firewall, depends on the foreign rules, and so is stored and
@@ -204,8 +208,8 @@ export class FamilyMirror {
     return true;
   }
 
-  *#trace(read: ReadChains): Steps<void> {
-    const traced = yield* traceTranslations(this.#foreign.nat.get('PREROUTING'), function* (name) {
+  *#trace(read: ReadChains): CommandSteps<void> {
+    const traced = yield* traceDnatPath(this.#foreign.nat.get('PREROUTING'), function* (name) {
       return isOwn(name) ? undefined : (yield* read('nat', [name])).get(name);
     });
     this.#tracedFrom = this.#foreign.nat.get('PREROUTING');
@@ -214,6 +218,7 @@ export class FamilyMirror {
   }
 }
 
+/** Copies the text of a chain, because a substring would keep the whole output of `iptables-save` in memory. */
 function detachChain({ policy, text }: SavedChain): SavedChain {
   return { policy, text: copySubstring(text) };
 }

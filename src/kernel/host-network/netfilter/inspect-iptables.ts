@@ -20,8 +20,12 @@ export interface IptablesInspection {
   readonly isInstalled: boolean;
   /** Default-deny tables of nftables, which iptables does not show. */
   readonly firewalls: readonly string[];
+  /** The rules of other programs in INPUT, if they deny clients. */
   readonly inputFirewalls: InputFirewalls;
-  /** Undefined if the other backend has no rule. Without CAP_NET_ADMIN, none is seen. */
+  /**
+   * The firewalls in the iptables backend that the director would not use. Undefined if that backend has no rule.
+   * Without CAP_NET_ADMIN, none is seen.
+   */
   readonly otherFirewalls: OtherFirewalls | undefined;
   /** The tables with a rule that was written with nft, and that iptables cannot show. */
   readonly unreadableTables: readonly string[];

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { splitIntoChunks, isLvsError, LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
-import type { CommandResult, RunCommand, StartCommand, Steps } from './run-command.ts';
+import type { CommandResult, RunCommand, StartCommand, CommandSteps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { ListingCompleter, type CommandOutput } from './listing-completer.ts';
 import { nftFamilies } from './nftables-events.ts';
@@ -25,13 +25,17 @@ export interface IptablesCommandsOptions {
   readonly probe: RuleChangeProbe;
 }
 
-/** The host's iptables commands, by backend (legacy or nft) and family. Most hosts have both backends. */
+/**
+ * The host's iptables commands, by backend (legacy or nft) and family. Most hosts have both backends. A method that
+ * returns `CommandSteps` is a generator that yields the commands it needs, and `runNow` or `runInBackground` runs them.
+ */
 export class IptablesCommands {
   /** The backend whose firewall we open, once it is chosen. */
   backendInUse: NetfilterBackend | undefined;
   readonly #run: RunCommand;
   readonly #start: StartCommand;
   readonly #probe: RuleChangeProbe;
+  /** Adds the chains that iptables-nft cannot list, or lists wrongly, by reading them over netlink. */
   readonly #completer: ListingCompleter | undefined;
   #hostBackend: NetfilterBackend | undefined;
 
@@ -76,14 +80,14 @@ export class IptablesCommands {
   }
 
   /**
-   * Runs `iptables-save`, and adds the chains that it cannot show, which are read by netlink. @throws LvsError
-   * LVS_NETFILTER_UNAVAILABLE
+   * Runs `iptables-save`, and adds the chains that it cannot show, which are read by netlink.
+   * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   *save(
     backend: NetfilterBackend,
     wanted: readonly IpFamily[] = ipFamilies,
     table?: TableName,
-  ): Steps<Record<IpFamily, string>> {
+  ): CommandSteps<Record<IpFamily, string>> {
     const families = wanted.filter((family) => this.#hasTables(backend, family, table));
     const commands = families.map((family) => this.#command(backend, family, 'save'));
     const results = yield commands.map((command) => [command, table === undefined ? [] : ['-t', table]]);
@@ -97,11 +101,12 @@ export class IptablesCommands {
   }
 
   /**
-   * Reads some chains of the nft backend. `iptables-save` fetches every rule from the kernel, even for one table, and
-   * `iptables -S` takes only one chain. This commits nothing.
+   * Reads some chains of the nft backend, by a list of `-S` commands for `iptables-restore`, which commits nothing. The
+   * alternatives are slower: `iptables-save` fetches every rule from the kernel, even for one table, and `iptables -S`
+   * takes only one chain.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  *list(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+  *list(family: IpFamily, table: TableName, names: readonly string[]): CommandSteps<SavedChains> {
     if (names.length === 0) return new Map();
     const command = this.#command('nft', family, 'restore');
     const lines = names.map((name) => `-S ${JSON.stringify(name)}\n`);
@@ -119,15 +124,18 @@ export class IptablesCommands {
   }
 
   /** Runs all commands that the steps yield, and blocks meanwhile. */
-  runNow<Result>(steps: Steps<Result>): Result {
+  runNow<Result>(steps: CommandSteps<Result>): Result {
     let step = steps.next();
     while (step.done !== true) step = steps.next(step.value.map((command) => this.#run(...command)));
     return step.value;
   }
 
-  /** @param isQuick whether a step is so short that it runs at once */
+  /**
+   * Runs all commands that the steps yield, without blocking.
+   * @param isQuick whether the commands of a step are so short that they may run synchronously
+   */
   async runInBackground(
-    steps: Steps<void>,
+    steps: CommandSteps<void>,
     isQuick?: (commands: readonly Parameters<RunCommand>[]) => boolean,
   ): Promise<void> {
     for (let step = steps.next(); step.done !== true;) {
@@ -149,18 +157,21 @@ export class IptablesCommands {
    * Turns `observed` into `desired`, so that packets see each table change at once. Where they are equal nothing is run.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  *write(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): Steps<void> {
+  *write(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): CommandSteps<void> {
     for (const family of ipFamilies) {
-      // The legacy backend copies the whole table for each commit.
+      // A large change is split into several commits only for nft, because the legacy backend copies the whole table
+      // for each commit.
       const format = backend === 'nft' ? formatStagedRestores : formatRestore;
-      const restore = (input: string): Steps<void> => this.#commit(backend, family, input);
+      const restore = (input: string): CommandSteps<void> => this.#commit(backend, family, input);
+      // A table with rules that were written with nft needs another way of writing, which unreadable-chains.ts
+      // provides.
       const unreadable = backend === 'nft' ? this.#completer?.unreadable : undefined;
       for (const input of [format(desired[family], observed[family]) ?? []].flat())
         yield* unreadable?.write(nftFamilies[family], input, restore) ?? restore(input);
     }
   }
 
-  *#commit(backend: NetfilterBackend, family: IpFamily, input: string): Steps<void> {
+  *#commit(backend: NetfilterBackend, family: IpFamily, input: string): CommandSteps<void> {
     for (const result of yield [this.restore(backend, family, input)])
       if (result.status !== 0) throw netfilterError(this.#command(backend, family, 'restore'), result);
   }

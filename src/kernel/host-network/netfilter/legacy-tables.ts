@@ -21,15 +21,21 @@ const entryLayouts = {
   IPv4: { nextOffset: 90, counters: 96, length: 112 },
   IPv6: { nextOffset: 142, counters: 152, length: 168 },
 } as const;
-/** About two thousand rules; reading and hashing them takes a fraction of a millisecond. */
-const hashedBytesMax = 512 * 1024;
+/**
+ * The largest table whose rules a fingerprint hashes unless it must be exact. That is about two thousand rules, and
+ * reading and hashing them takes a fraction of a millisecond.
+ */
+const maxHashedBytes = 512 * 1024;
 
 const bytesPerStep = 4 * 1024 * 1024;
 
 export type LegacyTable = readonly [IpFamily, TableName];
 
-/** Yields a long call of getsockopt for its result, or nothing to give the event loop a turn. */
-type Hashing = Generator<Parameters<Libc['getsockopt']> | undefined, string | undefined, number>;
+/**
+ * A generator that computes a hash. It yields the arguments of a slow getsockopt for the caller to run, or nothing to
+ * give the event loop a turn.
+ */
+type HashingSteps = Generator<Parameters<Libc['getsockopt']> | undefined, string | undefined, number>;
 
 const viewOf = (bytes: Buffer): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
@@ -48,6 +54,10 @@ export class LegacyTables {
     this.#libc = libc;
   }
 
+  /**
+   * Returns a text that changes when the tables change, or undefined if they cannot be read. Unless `isExact` is set,
+   * only the sizes of a large table count.
+   */
   fingerprint(tables: readonly LegacyTable[], isExact: boolean): string | undefined {
     this.ruleCount = 0;
     const steps = this.#hashTables(tables, isExact, (count) => (this.ruleCount += count));
@@ -56,7 +66,7 @@ export class LegacyTables {
     return step.value;
   }
 
-  /** Equals the exact `fingerprint`. The table of kube-proxy can have 100 MB. */
+  /** Returns the exact `fingerprint` without blocking, because the table of kube-proxy can have 100 MB. */
   async fingerprintInBackground(tables: readonly LegacyTable[]): Promise<string | undefined> {
     const steps = this.#hashTables(tables, true);
     let step = steps.next();
@@ -72,7 +82,11 @@ export class LegacyTables {
     this.#sockets.clear();
   }
 
-  *#hashTables(tables: readonly LegacyTable[], isExact: boolean, onCount?: (count: number) => void): Hashing {
+  *#hashTables(
+    tables: readonly LegacyTable[],
+    isExact: boolean,
+    onCount?: (count: number) => void,
+  ): HashingSteps {
     const parts: string[] = [];
     for (const [family, table] of tables) {
       const info = Buffer.alloc(IPT_GETINFO_LENGTH);
@@ -80,7 +94,7 @@ export class LegacyTables {
       if (this.#libc.getsockopt(...this.#query(family, IPT_SO_GET_INFO, info)) < 0) return undefined;
       onCount?.(viewOf(info).getUint32(76, isLittleEndianHost));
       const size = viewOf(info).getUint32(80, isLittleEndianHost);
-      const hash = isExact || size <= hashedBytesMax ? yield* this.#hashRules(family, table, size) : '';
+      const hash = isExact || size <= maxHashedBytes ? yield* this.#hashRules(family, table, size) : '';
       if (hash === undefined && isExact) return undefined;
       parts.push(`${family} ${table} ${info.subarray(32).toString('base64')} ${hash ?? ''}`);
     }
@@ -88,7 +102,7 @@ export class LegacyTables {
   }
 
   /** Returns undefined if the table no longer has this size, which the next poll detects anyway. */
-  *#hashRules(family: IpFamily, table: TableName, size: number): Hashing {
+  *#hashRules(family: IpFamily, table: TableName, size: number): HashingSteps {
     const needed = IPT_GET_ENTRIES_LENGTH + size;
     // The buffer gets twice the size, because every new Service enlarges the table. Its unused pages take no memory.
     const buffer =
@@ -123,8 +137,9 @@ export class LegacyTables {
 }
 
 /**
- * Zeroes each rule's two 64-bit counters (struct xt_counters), so that traffic does not change the hash.
- * @returns the number of bytes that it has covered in one step
+ * Zeroes each rule's two 64-bit counters (struct xt_counters), so that traffic does not change the hash. One call stops
+ * after about `bytesPerStep`.
+ * @returns the number of bytes that it has covered
  */
 function clearCounters(entries: Buffer, family: IpFamily): number {
   const layout = entryLayouts[family];

@@ -1,6 +1,7 @@
 /**
  * Completes the output of iptables-nft, which fails to list some chains with native rules (written with nft), and lists
- * others wrongly. Such chains are found here, and read by netlink through `UnreadableChains`.
+ * others wrongly (*misprints* them). Such chains are found here, and read by netlink through `UnreadableChains`. A
+ * method that returns `CommandSteps` is a generator that yields the commands which its caller must run.
  */
 import { LvsError, type IpFamily } from '#base';
 import { errno } from '#netlink';
@@ -8,7 +9,7 @@ import { tableNames, type TableName } from '../rules/chain-parts.ts';
 import { isNativeChain } from './nftables-client.ts';
 import { formatChainName, nftFamilies } from './nftables-events.ts';
 import type { NetfilterBackend } from './rule-change-probe.ts';
-import type { CommandResult, Steps } from './run-command.ts';
+import type { CommandResult, CommandSteps } from './run-command.ts';
 import { splitTableText, formatChains, type SavedChains } from './saved-chains.ts';
 import { UnreadableChains, type NativeAccess } from './unreadable-chains.ts';
 
@@ -21,8 +22,12 @@ export interface CommandOutput {
 /** The commands that read one table or some chains. They pass their output through this class again. */
 interface Commands {
   readonly backendInUse: NetfilterBackend | undefined;
-  save(backend: 'nft', families: readonly IpFamily[], table: TableName): Steps<Record<IpFamily, string>>;
-  list(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains>;
+  save(
+    backend: 'nft',
+    families: readonly IpFamily[],
+    table: TableName,
+  ): CommandSteps<Record<IpFamily, string>>;
+  list(family: IpFamily, table: TableName, names: readonly string[]): CommandSteps<SavedChains>;
 }
 
 export class ListingCompleter {
@@ -41,7 +46,8 @@ export class ListingCompleter {
     family: IpFamily,
     table: TableName | undefined,
     { result, read }: CommandOutput,
-  ): Steps<string> {
+  ): CommandSteps<string> {
+    // iptables leaves the sets of nftables out of a rule without an error, so a table with sets is read chain by chain.
     const hasSets = (name: TableName): boolean =>
       result?.stdout.includes(`*${name}\n`) === true && this.unreadable.hasSets(nftFamilies[family], name);
     const isListedCorrectly =
@@ -68,7 +74,7 @@ export class ListingCompleter {
     table: TableName,
     names: readonly string[],
     { result, read }: CommandOutput,
-  ): Steps<SavedChains> {
+  ): CommandSteps<SavedChains> {
     if (failedOnNativeRule(result)) return yield* this.#listByBisection(family, table, names);
     const chains = yield* splitTableText(table, read());
     const place = { family: nftFamilies[family], table };
@@ -81,8 +87,8 @@ export class ListingCompleter {
         !misprinted.includes(chainName.name),
     );
     for (const name of misprinted) {
-      // A firewall that iptables only misprints is not treated as one of nft, which we would leave closed. Earlier
-      // releases have opened it, so it stays open.
+      // If iptables cannot list a firewall at all, we take it for one that was written with nft, and do not open it.
+      // One that iptables only misprints is not treated so: earlier releases have opened it, so it stays open.
       const chain = this.unreadable.printChain({ ...place, name }, false, chains.get(name));
       if (chain === undefined) chains.delete(name);
       else chains.set(name, chain);
@@ -90,35 +96,39 @@ export class ListingCompleter {
     return chains;
   }
 
-  *#misprintsFilter(family: IpFamily, saved: string): Steps<boolean> {
+  *#misprintsFilter(family: IpFamily, saved: string): CommandSteps<boolean> {
     const start = saved.indexOf('*filter\n');
     if (start < 0) return false;
     const chains = yield* splitTableText('filter', saved.slice(start, saved.indexOf('\nCOMMIT', start) + 1));
     return this.unreadable.listMisprinted(nftFamilies[family], 'filter', chains).length > 0;
   }
 
-  *#listAll(family: IpFamily, table: TableName): Steps<SavedChains> {
+  *#listAll(family: IpFamily, table: TableName): CommandSteps<SavedChains> {
     const all = yield* this.#nftables.listChains();
     if (all === undefined)
       throw new LvsError('LVS_NETFILTER_UNAVAILABLE', `The table ${table} changed while it was read.`, {
         errno: errno.EBUSY,
       });
-    const hidden = new Set(this.#nftables.listBaseChains().filter(isNativeChain).map(formatChainName));
+    const nativeBaseChains = new Set(
+      this.#nftables.listBaseChains().filter(isNativeChain).map(formatChainName),
+    );
     const names = all
       .filter(
         (chainName) =>
           chainName.family === nftFamilies[family] &&
           chainName.table === table &&
-          !hidden.has(formatChainName(chainName)),
+          !nativeBaseChains.has(formatChainName(chainName)),
       )
       .map(({ name }) => name);
     return yield* this.#commands.list(family, table, names);
   }
 
   /** iptables does not always name the chain that it cannot list, so the list is halved until that one is found. */
-  *#listByBisection(family: IpFamily, table: TableName, names: readonly string[]): Steps<SavedChains> {
+  *#listByBisection(family: IpFamily, table: TableName, names: readonly string[]): CommandSteps<SavedChains> {
     const [name = '', second] = names;
     if (second === undefined) {
+      // In the backend in which we place our jumps, a firewall that was written with nft is hidden, so that we do not
+      // open it.
       const hidesNative = this.#commands.backendInUse === 'nft';
       const chain = this.unreadable.printChain({ family: nftFamilies[family], table, name }, hidesNative);
       return new Map(chain && [[name, chain]]);

@@ -1,7 +1,8 @@
 /**
  * iptables-nft lists some native rules (written with nft) wrongly, and reports no error. Every version leaves out a
- * set, 1.8.9 also `th dport != 80-443`, and 1.8.7 any port. A rule that denies some clients then looks like one that
- * denies all. A range of destinations becomes one address, so that an allow-list seems to concern another VIP.
+ * match against a set. Version 1.8.9 also leaves out `th dport != 80-443`, and 1.8.7 any match of a port. A rule that
+ * denies some clients then looks like one that denies all. A range of destinations becomes one address, so that an
+ * allow-list seems to concern another VIP.
  */
 import type { MessageReader } from '#netlink';
 import { listExpressions, type Expression } from './native-rules.ts';
@@ -24,21 +25,21 @@ const payloads: Readonly<Record<string, 'Port' | 'Source'>> = {
 /** Counts the options that iptables must print for a rule. Returns Infinity if it cannot print one of them. */
 export function countConditions(message: MessageReader): number {
   let [count, wasComparison] = [0, false];
-  let loaded: ReturnType<typeof readPayload>;
+  let loadedField: ReturnType<typeof readPayload>;
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
     const isLessOrGreater = name === 'cmp' && (data(NFTA_CMP_OP)?.u32be('operator') ?? 0) > NFT_CMP_NEQ;
     if (
       name === 'lookup' ||
-      (isLessOrGreater && loaded === undefined) ||
-      (name === 'bitwise' && loaded === 'Port')
+      (isLessOrGreater && loadedField === undefined) ||
+      (name === 'bitwise' && loadedField === 'Port')
     )
       return Infinity;
     const isComparison = name === 'cmp' || name === 'range';
     // Two comparisons in a row are the ends of a range.
     if (isComparison && !wasComparison) count++;
     wasComparison = isComparison;
-    if (!isComparison) loaded = readPayload(expression);
+    if (!isComparison) loadedField = readPayload(expression);
   }
   return count;
 }

@@ -22,13 +22,16 @@ const NFT_MSG_GETSETELEM = 13;
 const NFTA_SET_ELEM_LIST_SET = 2;
 
 interface TableCopy {
-  /** The count of edits when the last read began. */
+  /** The number of edits of the table that notifications had reported when the last read began. */
   edits: number | undefined;
   isReading: boolean;
   rules: readonly NativeRule[];
 }
 
-/** Follows what the nftables tables of other programs need from conntrack. iptables does not show them. */
+/**
+ * Finds out what the nftables tables of other programs (*native* firewalls, which iptables does not show) do with the
+ * states of conntrack, and keeps that up to date.
+ */
 export class NativeFirewalls {
   readonly #nftables: NftablesClient;
   #tables: ReadonlyMap<string, TableCopy> | undefined;
@@ -44,13 +47,13 @@ export class NativeFirewalls {
       .filter((chain) => isNativeChain(chain) && !isOwnTable(chain) && chain.table !== kubeProxyTable);
     const tables = new Map<string, TableCopy>();
     const found = [...Map.groupBy(chains, ({ family, table }) => `${family} ${table}`)].flatMap(
-      ([name, tableChains]) => {
-        const copy = this.#tables?.get(name) ?? { edits: undefined, isReading: false, rules: [] };
-        tables.set(name, copy);
+      ([tableName, tableChains]) => {
+        const copy = this.#tables?.get(tableName) ?? { edits: undefined, isReading: false, rules: [] };
+        tables.set(tableName, copy);
         if (tableChains[0] !== undefined) void this.#update(copy, tableChains[0]);
         return findNativeStateRules(
           copy.rules,
-          tableChains.some(({ isDenying }) => isDenying),
+          tableChains.some(({ hasDropPolicy }) => hasDropPolicy),
         );
       },
     );
@@ -63,14 +66,14 @@ export class NativeFirewalls {
    * has last read.
    */
   get needsTrackedResponses(): boolean {
-    return this.#nftables.listBaseChains().some(({ family, table, name, isForward, isDenying }) => {
+    return this.#nftables.listBaseChains().some(({ family, table, name, isForward, hasDropPolicy }) => {
       const rules = isForward ? this.#tables?.get(`${family} ${table}`)?.rules : undefined;
       if (rules === undefined) return false;
       return (
         table === firewalldTable ||
         dropsAllInvalid(
           rules.filter(({ chain }) => chain === name),
-          isDenying,
+          hasDropPolicy,
         )
       );
     });

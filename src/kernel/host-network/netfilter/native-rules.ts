@@ -25,7 +25,7 @@ const [INVALID, NEW, UNTRACKED] = [1, 8, 64];
 
 /** What a native rule, which another program has written with nft, does with the states of conntrack. */
 export interface NativeRule {
-  /** The bits of the states that it names. */
+  /** The conntrack states that it tests for, as a bit mask. */
   readonly states: number;
   /** The set or map in which it looks the state up. */
   readonly set?: string | undefined;
@@ -44,18 +44,18 @@ export function findAttribute(
   return undefined;
 }
 
-type Lookup = (...path: readonly number[]) => AttributeReader | undefined;
+type FindAttribute = (...path: readonly number[]) => AttributeReader | undefined;
 
 /** Iterates over a list attribute. An item can be read only until the next one is taken. */
-export function* listItems(message: MessageReader, type: number): Generator<Lookup> {
+export function* listItems(message: MessageReader, type: number): Generator<FindAttribute> {
   const list = findAttribute(message.attributes(NFGENMSG_LENGTH, 'nf_tables'), type)?.nested('list');
   while (list?.next() === true) yield (...path) => findAttribute(list.nested('item'), ...path);
 }
 
-/** A part of a rule. It can be read until the next one is taken. */
+/** An expression of an nf_tables rule. Its data can be read only until the next expression is taken. */
 export interface Expression {
   readonly name: string;
-  readonly data: Lookup;
+  readonly data: FindAttribute;
 }
 
 export function* listExpressions(message: MessageReader): Generator<Expression> {
@@ -66,7 +66,7 @@ export function* listExpressions(message: MessageReader): Generator<Expression> 
     };
 }
 
-function readVerdict(item: Lookup, ...path: readonly number[]): NativeRule['verdict'] {
+function readVerdict(item: FindAttribute, ...path: readonly number[]): NativeRule['verdict'] {
   const code = item(...path, NFTA_DATA_VERDICT, NFTA_VERDICT_CODE)?.u32be('verdict');
   if (code === undefined) return undefined;
   return code === NF_DROP ? 'Deny' : 'Pass';
@@ -112,7 +112,7 @@ export function decodeStateElements(message: MessageReader): readonly NativeRule
 export const mayAdmitNew = ({ states, verdict }: NativeRule): boolean =>
   verdict !== 'Deny' && (states === 0 || (states & NEW) !== 0);
 
-/** Replaces a lookup by one rule for each verdict. */
+/** Replaces a rule that looks the state up in a set or map by one rule for each verdict of the elements. */
 export function resolveSet(rule: NativeRule, elements: readonly NativeRule[]): readonly NativeRule[] {
   return [...Map.groupBy(elements, ({ verdict }) => verdict ?? rule.verdict)].map(([verdict, group]) => ({
     verdict,
@@ -130,7 +130,9 @@ export function dropsAllInvalid(rules: readonly NativeRule[], hasDropPolicy: boo
 }
 
 /**
- * Sums up what the rules of one table do with the states of conntrack.
+ * Sums up what the rules of one table do with the states of conntrack. `TestsNew`: a rule treats NEW and untracked
+ * packets differently. `NativeDropsInvalid`: INVALID packets may be dropped. `AdmitsOnlyNew`: NEW packets pass, and
+ * untracked ones do not.
  * @param hasDropPolicy whether a chain of the table has the policy `drop`
  */
 export function findNativeStateRules(

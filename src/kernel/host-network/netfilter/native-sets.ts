@@ -1,6 +1,7 @@
 /**
  * Completes the iptables-like text of a native rule (one that was written with nft) with the elements of the sets that
- * it names.
+ * it names. What cannot be read is printed as a placeholder: `unreadableMatch` for any condition,
+ * `unreadablePortsModule` for one on ports alone, and `unreadableVerdict` for a target.
  */
 import type { MessageReader } from '#netlink';
 import { unreadablePortsModule, unreadableVerdict } from '../firewall/foreign-rule.ts';
@@ -28,6 +29,10 @@ interface PortElement {
   readonly isConditional: boolean;
 }
 
+/**
+ * Returns the text of the rule with each `--dports @NAME` replaced by the ports of that set. `stateMap` names the map
+ * from conntrack states to verdicts, if the rule uses one.
+ */
 export function resolveSets({ text, stateMap }: PrintedRule, chain: ChainName, nftables: Nftables): string {
   const resolved = text.replaceAll(/((?:! )?--dports) @(\S+)/g, (_, option: string, name: string) =>
     printPortSet(option, decodeURIComponent(name), chain, nftables),

@@ -1,6 +1,7 @@
 /**
- * Prints a rule of nf_tables about as iptables would, for a chain that iptables refuses to list. It covers what decides
- * who passes a firewall. A condition that it cannot print exactly becomes `-m unreadable`, which may select any clients.
+ * Prints a rule of nf_tables roughly as iptables would, for a chain that iptables cannot list. It covers what decides
+ * who passes a firewall. A condition that it cannot print exactly becomes the placeholder `-m unreadable`, which may
+ * select any clients, or `unreadablePortsModule` if it tests only ports.
  */
 import type { MessageReader } from '#netlink';
 import { unreadablePortsModule, unreadableVerdict } from '../firewall/foreign-rule.ts';
@@ -15,7 +16,10 @@ export interface PrintedRule {
   readonly target: string | undefined;
   /** The map that gives its verdict, if its key is the state of conntrack alone. */
   readonly stateMap?: string | undefined;
-  /** Whether iptables has written it, to accept by the state of conntrack. Nearly every firewall has such a rule. */
+  /**
+   * Whether iptables has written the rule, and it accepts by the state of conntrack. Nearly every firewall has such a
+   * rule, so it shows that the firewall was made with iptables, and not with nft.
+   */
   readonly isIptablesFirewall: boolean;
   /** The number of options that iptables must print for the rule; see `countConditions`. */
   readonly conditions: number;
@@ -70,7 +74,7 @@ const protocols: Readonly<Record<number, string>> = {
   58: 'ipv6-icmp',
   132: 'sctp',
 };
-const statements: Readonly<Record<string, string>> = {
+const targetsByStatement: Readonly<Record<string, string>> = {
   masq: 'MASQUERADE',
   queue: 'NFQUEUE',
   redir: 'REDIRECT',
@@ -106,8 +110,8 @@ function readExpressions(message: MessageReader) {
   let loads: readonly Load[] = [];
   let verdict: Verdict | undefined;
   let [hasIptablesState, hasVerdictMap, isRewritten] = [false, false, false];
-  // Whether the rule has an unreadable part that is known to select no clients. It is printed as unreadable only if the
-  // rule has no match of unreadable ports already.
+  // Whether the rule has an unreadable part that is known to select no clients, such as a named counter. That part is
+  // printed as `-m unreadable`, unless the rule already has the placeholder for unreadable ports.
   let hasHarmlessUnreadable = false;
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
@@ -174,6 +178,7 @@ function readField({ name, data }: Expression, family: number): Field | undefine
   if (name === 'ct') return number(NFTA_CT_KEY) === 0 ? 'state' : undefined;
   if (name === 'meta') return metaFields[number(NFTA_META_KEY) ?? -1];
   if (name !== 'payload') return undefined;
+  // The base of the header (1: network, 2: transport), the offset and the length of the field.
   const place = [NFTA_PAYLOAD.BASE, NFTA_PAYLOAD.OFFSET, NFTA_PAYLOAD.LEN].map(number).join();
   if (place === (family === NFPROTO_IPV4 ? '1,9,1' : '1,6,1')) return '-p';
   return place === '2,2,2' ? '--dport' : place === '2,13,1' ? '--tcp-flags' : undefined;
@@ -185,7 +190,7 @@ function findTested(loads: readonly Load[], { data }: Expression, attribute: num
   return second === undefined && load?.register === data(attribute)?.u32be('register') ? load : undefined;
 }
 
-const isPlain = (load: Load | undefined, field: Field): boolean =>
+const isUnmaskedLoad = (load: Load | undefined, field: Field): boolean =>
   load?.field === field && load.mask === undefined;
 
 /** Whether a test is known to look at nothing but the protocol and the port, as `meta l4proto . th dport { … }` does. */
@@ -203,8 +208,8 @@ function printTest(expression: Expression, loads: readonly Load[], isTcp: boolea
 function printRange(expression: Expression, loads: readonly Load[]): string | undefined {
   const { data } = expression;
   const ends = [NFTA_RANGE.FROM, NFTA_RANGE.TO].map((end) => toBuffer(data(end, NFTA_DATA_VALUE)));
-  const isOfPort = isPlain(findTested(loads, expression, NFTA_RANGE.SREG), '--dport');
-  if (!isOfPort || ends.some(({ length }) => length !== 2)) return undefined;
+  const testsPort = isUnmaskedLoad(findTested(loads, expression, NFTA_RANGE.SREG), '--dport');
+  if (!testsPort || ends.some(({ length }) => length !== 2)) return undefined;
   const not = data(NFTA_RANGE.OP)?.u32be('operator') === NFT_CMP_NEQ ? '! ' : '';
   return `${not}--dport ${ends.map((end) => end.readUInt16BE()).join(':')}`;
 }
@@ -212,7 +217,7 @@ function printRange(expression: Expression, loads: readonly Load[]): string | un
 function printLookup(expression: Expression, loads: readonly Load[]): string | undefined {
   const { data } = expression;
   if (data(NFTA_LOOKUP.DREG) !== undefined || loads.at(-1)?.field !== '--dport') return undefined;
-  if (isPlain(findTested(loads, expression, NFTA_LOOKUP.SREG), '--dport')) {
+  if (isUnmaskedLoad(findTested(loads, expression, NFTA_LOOKUP.SREG), '--dport')) {
     const not = data(NFTA_LOOKUP.FLAGS)?.u32be('flags') === 1 ? '! ' : '';
     return `${not}--dports @${encodeURIComponent(data(NFTA_LOOKUP.SET)?.string('set') ?? '')}`;
   }
@@ -265,29 +270,32 @@ function printStates(bits: number, others: Record<string, number>, isNegated: bo
   return `-m state ${isNegated ? '! ' : ''}--state ${names.join()}`;
 }
 
-/** @param info the structure of the same name in include/uapi/linux/netfilter */
+/**
+ * Prints a match of iptables (xtables) within an nf_tables rule. Returns undefined if it cannot be printed exactly.
+ * @param info the match's binary structure, such as `xt_tcp`; see include/uapi/linux/netfilter for the offsets
+ */
 function printMatch(name: string, info: Buffer): string | undefined {
-  const short = (offset: number): number => (offset + 2 > info.length ? 0 : info.readUInt16LE(offset));
+  const readU16 = (offset: number): number => (offset + 2 > info.length ? 0 : info.readUInt16LE(offset));
   const areZero = (start: number, end: number): boolean => isZero(info.subarray(start, end));
-  const isAnySource = short(0) === 0 && short(2) === 65_535;
+  const isAnySource = readU16(0) === 0 && readU16(2) === 65_535;
   switch (name) {
     case 'comment':
       return comment;
     case 'conntrack':
       // The flag 0x2000 only tells that the user wrote `-m state`.
-      if ((short(146) & ~0x2000) !== 1) return undefined;
-      return printStates(short(150), { UNTRACKED: 256, SNAT: 64, DNAT: 128 }, short(148) !== 0);
+      if ((readU16(146) & ~0x2000) !== 1) return undefined;
+      return printStates(readU16(150), { UNTRACKED: 256, SNAT: 64, DNAT: 128 }, readU16(148) !== 0);
     case 'tcp':
     case 'udp':
       if (name === 'tcp' && isSyn(info[9], info[10]) && isAnySource && areZero(8, 9) && areZero(11, 12))
-        return `--dport ${short(4)}:${short(6)} ${syn}`.replace('--dport 0:65535 ', '');
+        return `--dport ${readU16(4)}:${readU16(6)} ${syn}`.replace('--dport 0:65535 ', '');
       return isAnySource && areZero(8, name === 'tcp' ? 12 : 9)
-        ? `--dport ${short(4)}:${short(6)}`
+        ? `--dport ${readU16(4)}:${readU16(6)}`
         : undefined;
     case 'multiport': {
       const ports = Array.from(
         { length: info[1] ?? 0 },
-        (_, at) => `${short(2 + 2 * at)}${info[32 + at] ? ':' : ','}`,
+        (_, at) => `${readU16(2 + 2 * at)}${info[32 + at] ? ':' : ','}`,
       );
       return info[0] === 1 && areZero(47, 48) ? `--dports ${ports.join('').slice(0, -1)}` : undefined;
     }
@@ -300,7 +308,7 @@ function printMatch(name: string, info: Buffer): string | undefined {
 function readMap(expression: Expression, loads: readonly Load[]): Verdict | undefined {
   const { name, data } = expression;
   if (name !== 'lookup' || data(NFTA_LOOKUP.DREG) === undefined) return undefined;
-  const isByState = isPlain(findTested(loads, expression, NFTA_LOOKUP.SREG), 'state');
+  const isByState = isUnmaskedLoad(findTested(loads, expression, NFTA_LOOKUP.SREG), 'state');
   const stateMap = isByState ? data(NFTA_LOOKUP.SET)?.string('set') : undefined;
   return { option: '-j', target: unreadableVerdict, stateMap };
 }
@@ -310,7 +318,9 @@ function readVerdict({ name, data }: Expression): Verdict | undefined {
   if (name === 'nat')
     return { option: '-j', target: data(NFTA_NAT_TYPE)?.u32be('type') === NFT_NAT_DNAT ? 'DNAT' : 'SNAT' };
   if (name !== 'immediate')
-    return Object.hasOwn(statements, name) ? { option: '-j', target: statements[name] } : undefined;
+    return Object.hasOwn(targetsByStatement, name)
+      ? { option: '-j', target: targetsByStatement[name] }
+      : undefined;
   const part = (type: number) => data(NFTA_IMMEDIATE_DATA, NFTA_DATA_VERDICT, type);
   const code = part(NFTA_VERDICT.CODE)?.u32be('verdict');
   if (code === undefined) return undefined;

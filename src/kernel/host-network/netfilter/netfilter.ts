@@ -8,7 +8,7 @@ import { withoutFragileMatches } from '../rules/older-iptables.ts';
 import { IptablesCommands, ipFamilies, isContention, type FamilyTables } from './iptables-commands.ts';
 import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
 import { readVrrpRelay, readRuleTables } from '../rules/read-rules.ts';
-import type { RunCommand, StartCommand, Steps } from './run-command.ts';
+import type { RunCommand, StartCommand, CommandSteps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
 import { RuleMirror, type RuleMirrorOptions } from './rule-mirror.ts';
 import { ChainLayout } from '../rules/chain-layout.ts';
@@ -23,7 +23,7 @@ import { WriteQueue } from './write-queue.ts';
  * The longest input of iptables-restore, in characters, that runs without going to the background: about a thousand
  * rules.
  */
-const quickInputMax = 64 * 1024;
+const maxQuickInputLength = 64 * 1024;
 /** A chain that is created and deleted within one commit, to test a backend. */
 const probeChain = 'LVS-PROBE';
 
@@ -40,8 +40,9 @@ export interface NetfilterOptions {
   readonly probe: RuleChangeProbe;
   readonly nftables?: RuleMirrorOptions['nftables'];
   /**
-   * Whether the rules send resets to the NFQUEUE of a `ResetQueue`; undefined if rules are only read. @default
-   * undefined
+   * Whether the rules send TCP resets to NFQUEUE, where the director can drop the harmful ones. Undefined if rules are
+   * only read.
+   * @default undefined
    */
   readonly queuesResets?: boolean | undefined;
   /** @default auto, for which see `chooseBackend` */
@@ -50,10 +51,12 @@ export interface NetfilterOptions {
 
 /**
  * Manages our iptables rules through the host's own commands. Our rules coexist with the ones that these commands
- * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart.
+ * wrote, and only they reliably keep the two backends (legacy and nf_tables) apart. A method that returns
+ * `CommandSteps` is a generator that yields the commands to run, so that it can run blocking or in the background.
  *
- * Guarantees: each table changes in one commit, and only when it differs. Foreign rules are never changed, and only two
- * jumps of kube-proxy are moved. A table that we do not need is not loaded. Our rules are in one backend only.
+ * Guarantees: each table changes in one commit, and only when it differs. The rules of other programs (foreign rules)
+ * are never changed, and only two jumps of kube-proxy are moved. A table that we do not need is not loaded. Our rules
+ * are in one backend only.
  */
 export class Netfilter {
   readonly #commands: IptablesCommands;
@@ -66,7 +69,9 @@ export class Netfilter {
   #cachedMirror: RuleMirror | undefined;
   /** The desired chains of each family. */
   #layouts = emptyLayouts();
-  /** The rules that `#layouts` holds, if they were once in the kernel. */
+  /**
+   * The rules that `#layouts` was rendered from. Undefined unless they have been written to the kernel or found there.
+   */
   #rendered: PacketRules | undefined;
   /** The rules in the kernel, and the mirror's count of reads at which they were found. */
   #observed: { readonly reads: number; readonly rules: PacketRules | undefined } | undefined;
@@ -78,10 +83,15 @@ export class Netfilter {
   readonly #writes = new WriteQueue();
   #isWriting = false;
   /**
-   * Another version of iptables may print a rule differently than we do. So the first commit is read back (`awaited`),
-   * and either has our spelling (`ours`), or the tables that were read are stored here. A known spelling is given up
-   * only if two repairs in a row read back differently, because another program may have edited a rule just after the
-   * first. `doubted` is the state between the two.
+   * How the host's iptables prints our rules, which may differ from how we write them. So the first commit is read
+   * back.
+   *
+   * - `unknown`: nothing has been read back yet.
+   * - `awaited`: the next read decides.
+   * - `ours`: the rules read back as we wrote them.
+   * - `doubted`: they did so before, and a repair has been written since. If that reads back differently, the spelling
+   *   is learnt anew only after the next repair, because another program may have edited a rule just after the first.
+   * - Tables: our rules as they read back, in another spelling.
    */
   #spelling: 'unknown' | 'awaited' | 'ours' | 'doubted' | FamilyTables = 'unknown';
   /** Whether the chosen backend has been tested, with either result. */
@@ -114,6 +124,7 @@ export class Netfilter {
     return this.#cachedMirror?.inputFirewalls ?? {};
   }
 
+  /** The firewalls in the backend that we do not use. */
   get otherFirewalls(): OtherFirewalls | undefined {
     return this.#cachedOtherRules?.firewalls;
   }
@@ -123,27 +134,33 @@ export class Netfilter {
     return this.#backend === 'nft' ? this.#commands.unreadableTables : [];
   }
 
-  /** Whether foreign rules might have rejected connection sync without conntrack at the last read. */
+  /** Whether foreign rules, at the last read, might deny the directors' connection sync if it bypassed conntrack. */
   get needsTrackedPeers(): boolean {
     return this.#cachedMirror?.needsTrackedPeers === true;
   }
 
+  /** Whether a foreign rule can accept packets in PREROUTING of `mangle`, so that they skip ours. */
   get acceptsInMangle(): boolean {
     return this.#cachedMirror?.acceptsInMangle === true;
   }
 
-  /** The chains of `nat` in which no foreign rule can precede ours. The order of the two backends is not known. */
+  /**
+   * The chains of `nat` in which no foreign rule can precede ours. There are none if the legacy backend has NAT rules
+   * beside ours in nft, because the order of the two backends is not known.
+   */
   get leadingNatChains(): readonly NatChainName[] {
     const hasLegacyNat = (family: IpFamily): boolean => this.#probe.listLegacyTables(family).includes('nat');
     if (this.#backend === 'nft' && ipFamilies.some(hasLegacyNat)) return [];
     return this.#cachedMirror?.leadingNatChains ?? [];
   }
 
+  /** Whether the rules of a pod network, such as Calico, can accept packets before our chain LVS-GUARD checks them. */
   get isBehindPodNetwork(): boolean {
     const tables = this.#cachedMirror?.tables;
     return ipFamilies.some((family) => tables?.[family].get('filter')?.isBehindPodNetwork === true);
   }
 
+  /** What foreign rules do with the states of conntrack, such as dropping INVALID packets. */
   get stateRules(): readonly FirewallStateRule[] {
     return this.#cachedMirror?.stateRules ?? [];
   }
@@ -186,7 +203,7 @@ export class Netfilter {
   }
 
   /**
-   * Looks in the background for changes that `observe` cannot see by itself. It then returns the result.
+   * Looks in the background for changes that `observe` cannot see by itself. The next `observe` includes them.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
   async reread(): Promise<void> {
@@ -207,25 +224,28 @@ export class Netfilter {
     this.#commands.runNow(this.#apply(rules));
   }
 
-  /** A small commit on a small host takes no longer than starting its command, which blocks in any case. */
-  #runWrite(steps: Steps<void>): Promise<void> {
+  /**
+   * Runs a write in the background, unless it is small, on a host with few rules. Such a commit takes no longer than
+   * starting its command, which blocks in any case.
+   */
+  #runWrite(steps: CommandSteps<void>): Promise<void> {
     return this.#commands.runInBackground(
       steps,
       (commands) =>
         !this.#mirror.isLarge &&
-        commands.every(([, , input = '']) => input.length <= quickInputMax) &&
+        commands.every(([, , input = '']) => input.length <= maxQuickInputLength) &&
         !(this.#backend === 'legacy' && this.#probe.isLocked()),
     );
   }
 
-  *#apply(rules: PacketRules): Steps<void> {
+  *#apply(rules: PacketRules): CommandSteps<void> {
     // The caller may pass rules that were read with the marks of version 0.1.0, but only current marks are written.
-    const normal = withHostWide(rules, { hasLegacyMarks: false });
+    const normalized = withHostWide(rules, { hasLegacyMarks: false });
     this.#mirror.poll();
-    const inForce = this.#readMirror();
-    if (inForce === undefined || this.#isOutdated || !isSamePacketRules(inForce, normal))
-      yield* this.#write(normal, inForce === undefined || this.#spelling !== 'ours');
-    else this.#adopt(normal);
+    const observedRules = this.#readMirror();
+    if (observedRules === undefined || this.#isOutdated || !isSamePacketRules(observedRules, normalized))
+      yield* this.#write(normalized, observedRules === undefined || this.#spelling !== 'ours');
+    else this.#adopt(normalized);
     // The old backend is cleaned last, so that no packet passes while neither has our rules.
     if (this.#otherRules.hasOwnRules()) yield* this.#otherRules.removeOwnRules();
   }
@@ -242,8 +262,8 @@ export class Netfilter {
   }
 
   /**
-   * Notes that the kernel has these rules. The caller's object is kept, because its next rules will share most nodes
-   * with it, which makes the comparison cheap.
+   * Notes that the kernel has these rules. The caller's object is kept, because the caller's next rules will share most
+   * of their structure with it, which makes the comparison cheap.
    */
   #adopt(rules: PacketRules): void {
     this.#render(rules);
@@ -312,11 +332,11 @@ export class Netfilter {
     return rules;
   }
 
-  *#write(rules: PacketRules, isReadBack: boolean): Steps<void> {
+  *#write(rules: PacketRules, readsBack: boolean): CommandSteps<void> {
     const before = this.#rendered;
     this.#isWriting = true;
     try {
-      this.#observed = { reads: yield* this.#commit(rules, isReadBack), rules };
+      this.#observed = { reads: yield* this.#commit(rules, readsBack), rules };
       this.#rendered = rules;
       this.#isOutdated = false;
     } catch (error) {
@@ -333,7 +353,7 @@ export class Netfilter {
    * @returns the mirror's count of reads that the commit has taken into account. A read that ends during the command
    * may show more damage.
    */
-  *#commit(rules: PacketRules, isReadBack: boolean): Steps<number> {
+  *#commit(rules: PacketRules, readsBack: boolean): CommandSteps<number> {
     let retriesLeft = 3;
     /** The error of the host's own backend. It is the one to report, because that of the fallback would mislead. */
     let firstFailure: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
@@ -343,10 +363,10 @@ export class Netfilter {
       if (isSameFamilyTables(want, have)) return reads;
       if (yield* this.#switchIfNftFails()) continue;
       try {
-        yield* this.#mirror.write(want, have, isReadBack);
+        yield* this.#mirror.write(want, have, readsBack);
         this.#isQueueAccepted ||= this.#queuesResets === true && hasTrait(rules, 'claims');
-        if (isReadBack) this.#spelling = this.#spelling === 'ours' ? 'doubted' : 'awaited';
-        return isReadBack ? this.#mirror.reads : reads;
+        if (readsBack) this.#spelling = this.#spelling === 'ours' ? 'doubted' : 'awaited';
+        return readsBack ? this.#mirror.reads : reads;
       } catch (error) {
         if (firstFailure !== undefined && firstFailure.backend !== this.#backend) {
           this.#use(firstFailure.backend);
@@ -370,9 +390,9 @@ export class Netfilter {
 
   /**
    * Returns what to write. A chain of ours is written as a whole, so a stale copy of the kernel's rules does no harm.
-   * To place a jump, they are read again first.
+   * But the position of a jump depends on the foreign rules, so they are read again before a jump is placed.
    */
-  *#prepare(rules: PacketRules): Steps<Difference> {
+  *#prepare(rules: PacketRules): CommandSteps<Difference> {
     this.#render(rules);
     const difference = this.#compare();
     const { want, have } = difference;
@@ -388,7 +408,7 @@ export class Netfilter {
    * empty chain in one commit fails at once.
    * @returns true if the test failed and the other backend was chosen
    */
-  *#switchIfNftFails(): Steps<boolean> {
+  *#switchIfNftFails(): CommandSteps<boolean> {
     if (this.#configuredBackend !== 'auto' || this.#isBackendTested || this.#chooseBackend() !== 'nft')
       return false;
     this.#isBackendTested = true;

@@ -19,7 +19,7 @@ import {
   type ChainChange,
   type ChainName,
 } from './nftables-events.ts';
-import type { Steps } from './run-command.ts';
+import type { CommandSteps } from './run-command.ts';
 
 // include/uapi/linux/netfilter/nfnetlink.h and nf_tables.h
 const NETLINK_NETFILTER = 12;
@@ -54,6 +54,10 @@ const families: Readonly<Record<number, IpFamily>> = { 2: 'IPv4', 10: 'IPv6' };
 export const kubeProxyTable = 'kube-proxy';
 /** The chains of firewalld end with a reject rule, whatever their policy is. */
 export const firewalldTable = 'firewalld';
+/**
+ * Our own nftables tables. In `ring`, a director records its connections to routed VIPs, so that it can relay all
+ * others.
+ */
 export const ownTables = {
   services: 'lvs-operator',
   ring: 'lvs-operator-relay',
@@ -64,7 +68,7 @@ export const isOwnTable = ({ table }: ChainName): boolean => Object.values<strin
 
 /** Holds what a sync of kube-proxy reports at 10,000 Services. It is a limit, and an empty queue takes no memory. */
 const eventQueueBytes = 32 * 1024 * 1024;
-/** About 10 ms of work. */
+/** The most notifications that are read in one turn of the event loop. That is about 10 ms of work. */
 const datagramsPerTurn = 500;
 
 /** In a kernel without nf_tables every query runs modprobe, so this many are skipped after one has failed. */
@@ -75,9 +79,9 @@ export interface BaseChain extends ChainName {
   readonly priority: number;
   readonly ruleCount: number;
   /** Whether its policy is `drop`. */
-  readonly isDenying: boolean;
+  readonly hasDropPolicy: boolean;
   /** Whether its type and hook allow DNAT. */
-  readonly canTranslate: boolean;
+  readonly canDnat: boolean;
   /** Whether its type and hook allow SNAT. */
   readonly canMasquerade: boolean;
   readonly isForward: boolean;
@@ -110,7 +114,7 @@ export class NftablesClient {
   /**
    * How often the base chains were searched for after lost notifications. Each loss counts as an edit of every table.
    */
-  #searches = 0;
+  #searchCount = 0;
   #chains: readonly BaseChain[] = [];
   #firewalls: readonly string[] = [];
 
@@ -133,15 +137,15 @@ export class NftablesClient {
   /** Returns the same array while nothing changes, and if the kernel cannot be asked. */
   listBaseChains(): readonly BaseChain[] {
     if (!this.#readEvents()) this.#baseChains = undefined;
-    const known = (this.#baseChains ??= this.#dumpBaseChains());
-    if (known === undefined) return this.#chains;
+    const baseChains = (this.#baseChains ??= this.#dumpBaseChains());
+    if (baseChains === undefined) return this.#chains;
     for (const [key, name] of this.#staleChains) {
       const [chain] = this.#getChain(name) ?? [];
-      if (chain === undefined) known.delete(key);
-      else known.set(key, chain);
+      if (chain === undefined) baseChains.delete(key);
+      else baseChains.set(key, chain);
     }
     this.#staleChains.clear();
-    const sorted = [...known].toSorted(([a], [b]) => compareText(a, b));
+    const sorted = [...baseChains].toSorted(([a], [b]) => compareText(a, b));
     this.#chains = keepIfEqual(
       this.#chains,
       sorted.map(([, chain]) => chain),
@@ -162,7 +166,7 @@ export class NftablesClient {
   #countEdits(key: string): number {
     const count = this.#edits.get(key) ?? 0;
     this.#edits.set(key, count);
-    return count + this.#searches;
+    return count + this.#searchCount;
   }
 
   dump<Item>(
@@ -186,8 +190,11 @@ export class NftablesClient {
     return this.#connection && items;
   }
 
-  /** Returns undefined after an error, or if a commit in between may have hidden a chain. */
-  *listChains(): Steps<readonly ChainName[] | undefined> {
+  /**
+   * Lists all chains in parts, and yields between them to give the event loop a turn. Returns undefined after an error,
+   * or if a commit in between may have hidden a chain.
+   */
+  *listChains(): CommandSteps<readonly ChainName[] | undefined> {
     const generation = this.readGeneration();
     const chains: (BaseChain | ChainName)[] = [];
     try {
@@ -208,8 +215,8 @@ export class NftablesClient {
   }
 
   /**
-   * Returns the chains that any program has changed since the last call, or undefined if the kernel does not tell. The
-   * end of a large commit comes with a later call.
+   * Returns the chains that any program has changed since the last call. The rest of a large commit comes with a later
+   * call. Returns `Lost` if notifications were lost, and undefined if the kernel sends none.
    */
   takeChanges(): readonly ChainChange[] | 'Lost' | undefined {
     return this.#readEvents() ? this.#log.take() : undefined;
@@ -228,12 +235,12 @@ export class NftablesClient {
   commit(requests: readonly NetlinkRequest[]): boolean {
     // Without nf_tables, this saves the kernel a call of modprobe.
     if (this.readGeneration() === undefined) return false;
-    const mark = (type: number): NetlinkRequest => ({
+    const batchMarker = (type: number): NetlinkRequest => ({
       operation: 'NFNL_MSG_BATCH',
       type,
       encode: (writer) => writer.raw(Uint8Array.of(0, 0, 0, NFNL_SUBSYS_NFTABLES)),
     });
-    const batch = [mark(NFNL_MSG_BATCH_BEGIN), ...requests, mark(NFNL_MSG_BATCH_END)];
+    const batch = [batchMarker(NFNL_MSG_BATCH_BEGIN), ...requests, batchMarker(NFNL_MSG_BATCH_END)];
     const isAccepted = this.#query((connection) => connection.transaction(batch)) === true;
     this.#readEvents(Number.POSITIVE_INFINITY);
     return isAccepted;
@@ -254,7 +261,7 @@ export class NftablesClient {
   }
 
   /** @returns whether the kernel sends notifications */
-  #readEvents(datagramsMax = datagramsPerTurn): boolean {
+  #readEvents(maxDatagrams = datagramsPerTurn): boolean {
     if (this.#monitor === undefined && this.readGeneration() !== undefined)
       this.#monitor = this.#query(() =>
         NetlinkMonitor.open({
@@ -276,8 +283,8 @@ export class NftablesClient {
       if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
         this.#staleChains.set(chain.key, chain);
     };
-    const isComplete = this.#query(() => monitor.drainEvents(note, datagramsMax)) === true;
-    const hasMore = events >= datagramsMax - 1;
+    const isComplete = this.#query(() => monitor.drainEvents(note, maxDatagrams)) === true;
+    const hasMore = events >= maxDatagrams - 1;
     clearImmediate(this.#nextTurn);
     if (hasMore) this.#nextTurn = setImmediate(() => this.#readEvents());
     // After an overrun, the kernel drops all events until the queue is empty.
@@ -297,11 +304,11 @@ export class NftablesClient {
 
   /** Finds the base chains again after lost notifications. A later search ends an earlier one. */
   async #searchBaseChains(): Promise<void> {
-    const search = ++this.#searches;
+    const search = ++this.#searchCount;
     for (const [key, chain] of this.#baseChains ?? []) this.#staleChains.set(key, chain);
     try {
       for await (const chains of dumpInBackground(this.socketOptions, chainsRequest, decodeBaseChain)) {
-        if (search !== this.#searches || this.#monitor === undefined) return;
+        if (search !== this.#searchCount || this.#monitor === undefined) return;
         for (const chain of chains) this.#staleChains.set(formatChainName(chain), chain);
       }
     } catch {
@@ -374,7 +381,7 @@ export function isNativeChain({ family, table, name }: BaseChain): boolean {
 
 /** Whether a chain denies by default, and iptables does not show it. */
 export function isFirewall(chain: BaseChain): boolean {
-  return isNativeChain(chain) && (chain.isDenying || chain.table === firewalldTable);
+  return isNativeChain(chain) && (chain.hasDropPolicy || chain.table === firewalldTable);
 }
 
 function decodeKubeProxyTable(message: MessageReader): IpFamily | undefined {
@@ -397,14 +404,14 @@ function decodeChain(message: MessageReader): BaseChain | ChainName | undefined 
   if (message.type !== ((NFNL_SUBSYS_NFTABLES << 8) | NFT_MSG_NEWCHAIN)) return undefined;
   const attributes = message.attributes(NFGENMSG_LENGTH, 'NFT_MSG_NEWCHAIN');
   const family = familyNames[message.u8(0)];
-  const chain = { table: '', name: '', priority: 0, ruleCount: 0, isDenying: false };
+  const chain = { table: '', name: '', priority: 0, ruleCount: 0, hasDropPolicy: false };
   let hook: number | undefined;
   let isNat = false;
   while (attributes.next()) {
     const { type } = attributes;
     if (type === NFTA_CHAIN_TABLE) chain.table = attributes.string('NFTA_CHAIN_TABLE');
     if (type === NFTA_CHAIN_NAME) chain.name = attributes.string('NFTA_CHAIN_NAME');
-    if (type === NFTA_CHAIN_POLICY) chain.isDenying = attributes.u32be('NFTA_CHAIN_POLICY') === NF_DROP;
+    if (type === NFTA_CHAIN_POLICY) chain.hasDropPolicy = attributes.u32be('NFTA_CHAIN_POLICY') === NF_DROP;
     // It counts rules and jumps to the chain, and no rule can jump to a base chain.
     if (type === NFTA_CHAIN_USE) chain.ruleCount = attributes.u32be('NFTA_CHAIN_USE');
     if (type === NFTA_CHAIN_TYPE) isNat = attributes.string('NFTA_CHAIN_TYPE') === 'nat';
@@ -419,7 +426,7 @@ function decodeChain(message: MessageReader): BaseChain | ChainName | undefined 
   return {
     ...chain,
     family,
-    canTranslate: isNat && dnatHooks.includes(hook),
+    canDnat: isNat && dnatHooks.includes(hook),
     isForward: hook === NF_INET_FORWARD,
     canMasquerade: isNat && hook === NF_INET_POST_ROUTING,
   };

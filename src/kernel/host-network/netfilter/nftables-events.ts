@@ -33,7 +33,7 @@ export const formatChainName = ({ family, table, name }: ChainName): string => `
 export interface ChainChange extends ChainName {
   /** The number of commits that have changed it. */
   commits: number;
-  // The number of the last commit that has changed it, by the log's own count.
+  // The serial number of the last commit that has changed it, as `ChangeLog` counts commits.
   lastCommit: number;
   /** Negative if it has shrunk. */
   addedRules: number;
@@ -53,7 +53,7 @@ export function decodeSetEdit(message: MessageReader): string | undefined {
  * With more changed chains than this, the log only reports that changes were lost. That also limits its memory if
  * nobody calls `take`.
  */
-const chainsMax = 10_000;
+const maxChains = 10_000;
 
 /** Sums up the notifications of nf_tables by chain. */
 export class ChangeLog {
@@ -76,7 +76,7 @@ export class ChangeLog {
       chain.hasHook ||= !isRule && attributes.type === NFTA_CHAIN_HOOK;
     }
     chain.key = formatChainName(chain);
-    if (this.#changes.size >= chainsMax) this.markLost();
+    if (this.#changes.size >= maxChains) this.markLost();
     if (this.#isLost) return chain;
     const change = this.#changes.get(chain.key) ?? {
       ...chain,

@@ -3,11 +3,12 @@ import type { InputFirewalls, OtherFirewalls } from '../firewall/catch-alls.ts';
 import { isSameRuleTables, parseSavedRules } from '../rules/saved-rules.ts';
 import { ipFamilies, noTables, type FamilyTables, type IptablesCommands } from './iptables-commands.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import type { Steps } from './run-command.ts';
+import type { CommandSteps } from './run-command.ts';
 
 /**
  * The iptables backend (legacy or nft) that a director does not use. It is watched for a firewall that we cannot open,
- * and cleared of the rules that an earlier director has left there.
+ * and cleared of the rules that an earlier director has left there. A method that returns `CommandSteps` is a generator
+ * that yields the iptables commands for its caller to run.
  */
 export class OtherBackend {
   readonly #backend: NetfilterBackend;
@@ -29,9 +30,9 @@ export class OtherBackend {
   }
 
   /**
-   * Whether it has rules of ours; checked once. An earlier director may have used it, before the configuration, the
-   * host's iptables or its other rules changed. Those rules would keep rejecting and marking packets, and no cleanup
-   * would find them.
+   * Whether this backend has rules of ours, which is checked once. An earlier director may have used it, before a
+   * change of the configuration, of the host's iptables or of the host's firewall led to another choice. Those rules
+   * would keep rejecting and marking packets, and no cleanup would find them.
    */
   hasOwnRules(): boolean {
     if (this.#hasOwnRules === undefined) {
@@ -43,7 +44,7 @@ export class OtherBackend {
     return this.#hasOwnRules;
   }
 
-  *removeOwnRules(): Steps<void> {
+  *removeOwnRules(): CommandSteps<void> {
     // Read again, because the whole removal fails if another program has changed the rules since.
     yield* this.#commands.write(this.#backend, noTables, this.#read());
     this.#hasOwnRules = false;
@@ -51,7 +52,7 @@ export class OtherBackend {
   }
 
   /** Reads the firewall again if any rule may have changed. */
-  *refresh(): Steps<void> {
+  *refresh(): CommandSteps<void> {
     const fingerprint = this.#probe.fingerprint(this.#backend);
     if (fingerprint === this.#fingerprint) return;
     try {

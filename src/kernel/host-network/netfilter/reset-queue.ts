@@ -52,7 +52,10 @@ const IPPROTO_TCP = 6;
 const TCP_ACK = 0x10;
 
 type QueueName = keyof typeof queueNumbers;
-/** Further packets pass at once, so the length also limits how many get a verdict between two calls. */
+/**
+ * The length of each queue. Packets that do not fit pass at once, so the length also limits how many get a verdict
+ * between two calls of `issueVerdicts`.
+ */
 const queueLengths: Readonly<Record<QueueName, number>> = { answers: 1024, refusals: 256 };
 
 /** Whether a packet passes. The function gets the addresses of a TCP reset, and undefined for an ICMP error. */
@@ -61,7 +64,7 @@ export type ResetVerdict = boolean | ((reset: Tuple | undefined) => boolean);
 export interface ResetPolicy {
   /**
    * Whether the host's resets and ICMP errors are correct, and so pass. Called once for each family that has packets in
-   * the first queue.
+   * the queue `answers`.
    */
   isCorrect(family: IpFamily): ResetVerdict;
   /**
@@ -74,12 +77,13 @@ export interface ResetPolicy {
 interface QueuedPacket {
   readonly queue: QueueName;
   readonly id: number;
+  // The number of calls of `issueVerdicts` that it has waited for.
   waits: number;
 }
 
 /**
- * How many calls of `issueVerdicts` a packet waits at most. A busy director needs several turns of its event loop for a
- * verdict, and the probe of a silent server never gives one.
+ * How many calls of `issueVerdicts` a packet waits at most. Before it drops a refusal, the director probes the server.
+ * A busy director needs several turns of its event loop for that, and a silent server never gives a result.
  */
 const maxWaits = 3;
 
@@ -114,7 +118,7 @@ export class ResetQueue {
     this.#receive((message) => {
       if (message.type !== messageType(NFQNL_MSG_PACKET)) return;
       const family = message.u8(0) === AF_INET6 ? 'IPv6' : 'IPv4';
-      const packet = identify(message);
+      const packet = decodeQueuedPacket(message);
       const reset = readTcp(readAttribute(message, NFQA_PAYLOAD), family);
       const verdict = packet.queue === 'refusals' || (verdicts[family] ??= policy.isCorrect(family));
       const isCorrect = typeof verdict === 'boolean' ? verdict : verdict(reset);
@@ -159,7 +163,7 @@ export class ResetQueue {
     // A packet may have arrived already, and must not stay without a verdict.
     this.#receive((message) => {
       if (message.type === NLMSG_ERROR && message.errorNumber() !== 0) isBound = false;
-      else if (message.type === messageType(NFQNL_MSG_PACKET)) this.#waiting.add(identify(message));
+      else if (message.type === messageType(NFQNL_MSG_PACKET)) this.#waiting.add(decodeQueuedPacket(message));
     });
     return isBound;
   }
@@ -189,7 +193,7 @@ export class ResetQueue {
   }
 }
 
-function identify(message: MessageReader): QueuedPacket {
+function decodeQueuedPacket(message: MessageReader): QueuedPacket {
   const queue = ((message.u8(2) << 8) | message.u8(3)) === queueNumbers.answers ? 'answers' : 'refusals';
   // struct nfqnl_msg_packet_hdr begins with the id.
   return { queue, id: readAttribute(message, NFQA_PACKET_HDR)?.readUInt32BE() ?? 0, waits: 0 };

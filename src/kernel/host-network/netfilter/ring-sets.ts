@@ -34,8 +34,9 @@ const IPSET_ATTR = {
 const IPSET_DATA = { TIMEOUT: 6, HASHSIZE: 18, MAXELEM: 19, ELEMENTS: 24 } as const;
 
 /**
- * The hash size of each set; ring-transitions.ts explains the states. A rule cannot grow a set, and a bucket holds 12
- * entries, so this bounds the memory.
+ * The hash size of each set. `new`, `open`, `closing` and `closed` are states of a connection, `stray` has those that
+ * no director has recorded, and `moved` has VIPs; see ring-transitions.ts. A rule cannot grow a set, and a bucket holds
+ * 12 entries, so this bounds the memory.
  */
 const buckets: Readonly<Record<RingSet, number>> = {
   open: 2 ** 18,
@@ -50,7 +51,7 @@ const buckets: Readonly<Record<RingSet, number>> = {
  */
 const unreachableLimit = 2 ** 30;
 /** The rules give each entry its own timeout. This one only paces the kernel's garbage collection. */
-const defaultSeconds = 900;
+const defaultTimeoutSeconds = 900;
 
 /**
  * The ipsets in which a director records its TCP connections to routed VIPs, so that it can relay all others around the
@@ -107,7 +108,7 @@ function createRequest(set: RingSet, family: IpFamily): NetlinkRequest {
     writer.attributeU8(IPSET_ATTR.REVISION, 0);
     writer.attributeU8(IPSET_ATTR.FAMILY, family === 'IPv4' ? AF_INET : AF_INET6);
     const data = writer.beginNested(IPSET_ATTR.DATA);
-    writer.attributeU32be(IPSET_DATA.TIMEOUT | NLA_F_NET_BYTEORDER, defaultSeconds);
+    writer.attributeU32be(IPSET_DATA.TIMEOUT | NLA_F_NET_BYTEORDER, defaultTimeoutSeconds);
     writer.attributeU32be(IPSET_DATA.HASHSIZE | NLA_F_NET_BYTEORDER, buckets[set]);
     writer.attributeU32be(IPSET_DATA.MAXELEM | NLA_F_NET_BYTEORDER, unreachableLimit);
     writer.endNested(data);

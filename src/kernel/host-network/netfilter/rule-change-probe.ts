@@ -11,7 +11,7 @@ import { tableNames, type TableName } from '../rules/chain-parts.ts';
  * Detects changes to the iptables rules. It is called every second and therefore runs no command.
  *
  * - legacy: `IPT_SO_GET_INFO` of each table that is in use (number of rules, bytes, where the built-in chains begin)
- *   and a hash of the rules themselves without their packet counters. In a table larger than `hashedBytesMax` an edit
+ *   and a hash of the rules themselves without their packet counters. In a table larger than `maxHashedBytes` an edit
  *   that keeps the numbers is detected only by a full read.
  * - nft: the generation number of nf_tables, which rises with every commit of any program.
  *

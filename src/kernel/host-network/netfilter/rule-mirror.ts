@@ -4,6 +4,9 @@
  *
  * Notifications of nf_tables name those chains. kube-proxy's NAT chains matter only for whether PREROUTING leads to any
  * DNAT, so just one path to a DNAT rule is watched.
+ *
+ * A method that returns `CommandSteps` is a generator. It yields the commands that its caller must run, or an empty
+ * list to give the event loop a turn. A *fingerprint* is a cheap value that changes when the rules do.
  */
 import { splitIntoChunks, isLvsError, type IpFamily } from '#base';
 import type { InputFirewalls } from '../firewall/catch-alls.ts';
@@ -15,11 +18,14 @@ import { ipFamilies, type FamilyTables, type IptablesCommands } from './iptables
 import type { NftablesClient } from './nftables-client.ts';
 import { formatChainName, nftFamilies, type ChainName } from './nftables-events.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
-import type { Steps } from './run-command.ts';
+import type { CommandSteps } from './run-command.ts';
 import { splitSavedText } from './saved-chains.ts';
 
-/** Reading this many rules takes about as long as starting `iptables-save` and `ip6tables-save`. */
-const smallHostRulesMax = 1000;
+/**
+ * The most rules that a small host has. Reading this many takes about as long as starting `iptables-save` and
+ * `ip6tables-save`.
+ */
+const maxSmallHostRules = 1000;
 const chainsPerStep = 500;
 
 /** kube-proxy has such a chain for each Service and endpoint. */
@@ -42,9 +48,10 @@ interface Chain {
 }
 
 /** The chains that may differ from their copy. */
-type Stale = 'All' | readonly Chain[];
+type StaleChains = 'All' | readonly Chain[];
 
-const merge = (a: Stale, b: Stale): Stale => (a === 'All' || b === 'All' ? 'All' : [...a, ...b]);
+const merge = (a: StaleChains, b: StaleChains): StaleChains =>
+  a === 'All' || b === 'All' ? 'All' : [...a, ...b];
 
 /** Returns undefined unless iptables shows the chain. */
 function toChain(chain: ChainName): Chain | undefined {
@@ -53,7 +60,7 @@ function toChain(chain: ChainName): Chain | undefined {
   return family && table && { family, table, name: chain.name };
 }
 
-/** A chain of the legacy backend has two entries besides its rules. */
+/** Counts the entries that these chains take in the legacy backend, where a chain has two besides its rules. */
 function countEntries(tables: FamilyTables): number {
   return ipFamilies
     .flatMap((family) => [...tables[family].values()].flatMap(({ chains }) => [...chains.values()]))
@@ -65,8 +72,8 @@ export class RuleMirror {
   reads = 0;
   readonly #options: RuleMirrorOptions;
   readonly #families: Readonly<Record<IpFamily, FamilyMirror>>;
-  #stale: Stale = 'All';
-  #reading: Steps<void> | undefined;
+  #stale: StaleChains = 'All';
+  #reading: CommandSteps<void> | undefined;
   #fingerprint: string | undefined;
   /** The exact fingerprint, which changes with every edit of any rule, as it was before the last full check. */
   #exactFingerprint: string | undefined;
@@ -101,25 +108,29 @@ export class RuleMirror {
     return { IPv4: this.#families.IPv4.firewall, IPv6: this.#families.IPv6.firewall };
   }
 
+  /** Whether another program's firewall would deny the directors' messages if they bypassed conntrack. */
   get needsTrackedPeers(): boolean {
     return ipFamilies.some((family) => this.#families[family].needsTrackedPeers);
   }
 
+  /** Whether another program's rule can accept packets in PREROUTING of `mangle`, so that they skip ours. */
   get acceptsInMangle(): boolean {
     return ipFamilies.some((family) => this.#families[family].acceptsInMangle);
   }
 
+  /** The built-in chains of `nat` in which our jumps precede all other rules. */
   get leadingNatChains(): readonly NatChainName[] {
     const { IPv4, IPv6 } = this.#families;
     return IPv4.leadingNatChains.filter((name) => IPv6.leadingNatChains.includes(name));
   }
 
+  /** What other programs' rules do with the states of conntrack, such as dropping INVALID packets. */
   get stateRules(): readonly FirewallStateRule[] {
     return ipFamilies.flatMap((family) => this.#families[family].stateRules);
   }
 
   get isLarge(): boolean {
-    return this.#ruleCount > smallHostRulesMax;
+    return this.#ruleCount > maxSmallHostRules;
   }
 
   /** Reads what has changed, or starts to. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
@@ -139,7 +150,7 @@ export class RuleMirror {
    * @param isExact read everything, unless an exact fingerprint shows that nothing has changed
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  *refresh(isExact: boolean): Steps<void> {
+  *refresh(isExact: boolean): CommandSteps<void> {
     this.#noteChanges();
     this.#cancelRead();
     if (
@@ -164,18 +175,18 @@ export class RuleMirror {
   }
 
   /**
-   * Turns `have` into `want`. With iptables-legacy, a foreign change during the command that keeps the number of rules
-   * is found by the next full check.
-   * @param isReadBack whether our chains count as stale afterwards
+   * Turns `have` into `want`. With iptables-legacy, another program's change during the command is found only by the
+   * next full check if it keeps the number of rules.
+   * @param readsBack whether our chains count as stale afterwards, so that they are read again
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  *write(want: FamilyTables, have: FamilyTables, isReadBack: boolean): Steps<void> {
+  *write(want: FamilyTables, have: FamilyTables, readsBack: boolean): CommandSteps<void> {
     const { backend, commands, probe } = this.#options;
     this.#exactFingerprint = undefined;
     const entries = probe.countLegacyRules();
     yield* commands.write(backend, want, have);
     for (const family of ipFamilies) this.#families[family].noteWrite(want[family], have[family]);
-    if (isReadBack || ipFamilies.some((family) => movesJumps(want[family], have[family]))) {
+    if (readsBack || ipFamilies.some((family) => movesJumps(want[family], have[family]))) {
       this.#cancelRead();
       this.#fingerprint = undefined;
     } else if (this.#hasEvents) {
@@ -223,7 +234,7 @@ export class RuleMirror {
         this.#ruleCount += Math.max(0, change.addedRules);
         if (change.commits === 1 && isWritten(chain)) continue;
         this.#hasNewChains ||= change.isNew;
-        // A read under way may be about to watch more chains.
+        // During a read, every changed chain counts as stale, because that read may add it to the watched chains.
         if (this.#reading !== undefined || this.#families[chain.family].watches(chain.table, chain.name))
           stale.push(chain);
       }
@@ -235,11 +246,11 @@ export class RuleMirror {
    * Marks renamed chains and their callers as stale. The kernel reports only the new name of a chain, and nothing of
    * the rules that jump to it.
    */
-  *#findRenamed(): Steps<void> {
-    const isPossible = this.#hasNewChains;
+  *#findRenamed(): CommandSteps<void> {
+    const mayHaveRenamed = this.#hasNewChains;
     this.#hasNewChains = false;
     for (const family of ipFamilies) {
-      for (const table of isPossible ? tableNames : []) {
+      for (const table of mayHaveRenamed ? tableNames : []) {
         for (const names of splitIntoChunks(this.#families[family].listChains(table), chainsPerStep)) {
           const changed = names
             .filter((name) => !this.#exists({ family, table, name }))
@@ -268,7 +279,7 @@ export class RuleMirror {
     return this.#options.commands.runInBackground(this.#beginRead(exactFingerprint));
   }
 
-  #beginRead(exactFingerprint: string | undefined): Steps<void> {
+  #beginRead(exactFingerprint: string | undefined): CommandSteps<void> {
     const stale = this.#stale;
     this.#stale = [];
     this.#reading = this.#read(stale, exactFingerprint);
@@ -279,7 +290,7 @@ export class RuleMirror {
     this.#reading?.return();
   }
 
-  *#read(stale: Stale, exactFingerprint: string | undefined): Steps<void> {
+  *#read(stale: StaleChains, exactFingerprint: string | undefined): CommandSteps<void> {
     let unread = stale;
     try {
       for (const family of ipFamilies) this.#families[family].beginRead();
@@ -287,8 +298,8 @@ export class RuleMirror {
         (candidate) => stale === 'All' || stale.some(({ family }) => family === candidate),
       );
       if (!this.isLarge && changed.length === 1) yield* this.#readWhole(changed);
-      else if (stale === 'All' || !this.isLarge || !(yield* this.#tryChains(stale))) {
-        if (!(yield* this.#tryWithoutServices())) yield* this.#readWhole(ipFamilies);
+      else if (stale === 'All' || !this.isLarge || !(yield* this.#tryReadStaleChains(stale))) {
+        if (!(yield* this.#tryReadWithoutServices())) yield* this.#readWhole(ipFamilies);
         this.#exactFingerprint = exactFingerprint;
       }
       for (const family of ipFamilies) yield* this.#families[family].analyse(this.isLarge);
@@ -300,7 +311,7 @@ export class RuleMirror {
     }
   }
 
-  *#readWhole(families: readonly IpFamily[]): Steps<void> {
+  *#readWhole(families: readonly IpFamily[]): CommandSteps<void> {
     const texts = yield* this.#options.commands.save(this.#options.backend, families);
     for (const family of families) {
       const { tables, lines } = yield* splitSavedText(texts[family]);
@@ -308,15 +319,15 @@ export class RuleMirror {
       for (const table of tableNames)
         yield* this.#families[family].load(table, tables.get(table) ?? new Map());
     }
-    // More events may have been lost meanwhile.
+    // If notifications were lost during the read, the count stays unknown.
     if (this.#stale !== 'All') this.#ruleCount = this.#savedLines.IPv4 + this.#savedLines.IPv6;
   }
 
   /**
    * Reads all but the chains of kube-proxy's Services, on which `iptables-save` would spend most of its time.
-   * @returns false if there are few of them, or the read has failed
+   * @returns false if there are too few such chains to gain from that, or if the read has failed
    */
-  *#tryWithoutServices(): Steps<boolean> {
+  *#tryReadWithoutServices(): CommandSteps<boolean> {
     const { nftables } = this.#options;
     if (nftables === undefined || !this.#hasEvents || (this.reads > 0 && !this.isLarge)) return false;
     const all = (yield* nftables.listChains()) ?? [];
@@ -341,7 +352,7 @@ export class RuleMirror {
    * Reads only the stale chains.
    * @returns false if that is too much work, or has failed
    */
-  *#tryChains(stale: readonly Chain[]): Steps<boolean> {
+  *#tryReadStaleChains(stale: readonly Chain[]): CommandSteps<boolean> {
     const watched = stale.filter(({ family, table, name }) => this.#families[family].watches(table, name));
     return (
       watched.length <= chainsPerStep && (yield* this.#tryToList(watched, (chain) => this.#exists(chain)))
@@ -349,7 +360,7 @@ export class RuleMirror {
   }
 
   /** @returns false if it has failed, as it does when a chain is deleted meanwhile */
-  *#tryToList(wanted: readonly Chain[], exists: (chain: Chain) => boolean): Steps<boolean> {
+  *#tryToList(wanted: readonly Chain[], exists: (chain: Chain) => boolean): CommandSteps<boolean> {
     try {
       for (const [family, familyChains] of Map.groupBy(wanted, (chain) => chain.family)) {
         const read: ReadChains = (table, names) =>

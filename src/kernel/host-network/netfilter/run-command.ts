@@ -14,19 +14,23 @@ export type RunCommand = (command: string, args: readonly string[], input?: stri
  * Work that can run either at once or in the background. It yields the commands whose results it needs, or none to give
  * the event loop a turn.
  */
-export type Steps<Result> = Generator<readonly Parameters<RunCommand>[], Result, readonly CommandResult[]>;
+export type CommandSteps<Result> = Generator<
+  readonly Parameters<RunCommand>[],
+  Result,
+  readonly CommandResult[]
+>;
 
 /** Services often run with a PATH that lacks the sbin directories. */
 const folders = ['', '/usr/sbin/', '/sbin/'];
 const timeoutMs = 20_000;
-const outputBytesMax = 256 * 1024 * 1024;
+const maxOutputBytes = 256 * 1024 * 1024;
 
 export const runCommand: RunCommand = (command, args, input) => {
   for (const folder of folders) {
     const result = spawnSync(`${folder}${command}`, args, {
       encoding: 'utf8',
       timeout: timeoutMs,
-      maxBuffer: outputBytesMax,
+      maxBuffer: maxOutputBytes,
       input: input ?? '',
     });
     const isMissing = result.error !== undefined && 'code' in result.error && result.error.code === 'ENOENT';
@@ -48,7 +52,7 @@ export type StartCommand = (...command: Parameters<RunCommand>) => Promise<Comma
 export const startCommand: StartCommand = async (command, args, input) => {
   for (const folder of folders) {
     const result = await new Promise<CommandResult>((resolve) => {
-      const limits = { encoding: 'utf8', timeout: timeoutMs, maxBuffer: outputBytesMax } as const;
+      const limits = { encoding: 'utf8', timeout: timeoutMs, maxBuffer: maxOutputBytes } as const;
       const { stdin } = execFile(`${folder}${command}`, args, limits, (error, stdout, stderr) => {
         if (error === null) resolve({ status: 0, stdout, stderr });
         else if (error.code === 'ENOENT') resolve({ status: undefined, stdout: '', stderr: '' });
@@ -59,7 +63,8 @@ export const startCommand: StartCommand = async (command, args, input) => {
           resolve({ status, stdout, stderr: status < 0 ? error.message : stderr });
         }
       });
-      // A command that ends without reading its input reports why.
+      // A command that ends without reading its input causes EPIPE. That is ignored, because its status and stderr say
+      // why.
       stdin?.on('error', () => {}).end(input);
     }).catch((error: unknown) => ({ status: -1, stdout: '', stderr: String(error) }));
     if (result.status !== undefined) return result;

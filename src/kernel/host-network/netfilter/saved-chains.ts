@@ -1,5 +1,5 @@
 import { isTranslation, parseForeignRule } from '../firewall/foreign-rule.ts';
-import type { Steps } from './run-command.ts';
+import type { CommandSteps } from './run-command.ts';
 
 /** A chain as iptables prints it. */
 export interface SavedChain {
@@ -13,10 +13,13 @@ export type SavedChains = Map<string, SavedChain>;
 
 const linesPerStep = 10_000;
 
-/** Splits the output of `iptables-save`, or of `iptables -S` behind a line `*TABLE`, into tables and chains. */
+/**
+ * Splits the output of `iptables-save`, or of `iptables -S` behind a line `*TABLE`, into tables and chains. It yields
+ * an empty list of commands now and then, so that its caller can give the event loop a turn.
+ */
 export function* splitSavedText(
   text: string,
-): Steps<{ tables: ReadonlyMap<string, SavedChains>; lines: number }> {
+): CommandSteps<{ tables: ReadonlyMap<string, SavedChains>; lines: number }> {
   const tables = new Map<string, SavedChains>();
   let chains: SavedChains = new Map();
   let lines = 0;
@@ -44,7 +47,7 @@ export function* splitSavedText(
 }
 
 /** Splits the output of `iptables -S` into chains. */
-export function* splitTableText(table: string, text: string): Steps<SavedChains> {
+export function* splitTableText(table: string, text: string): CommandSteps<SavedChains> {
   return (yield* splitSavedText(`*${table}\n${text}`)).tables.get(table) ?? new Map();
 }
 
@@ -70,29 +73,32 @@ export function copySubstring(text: string): string {
  * does, one path to one DNAT rule is kept. So of all the chains of kube-proxy, only three are read and watched.
  * @param read returns undefined for a target that is no chain of another program
  */
-export function* traceTranslations(
+export function* traceDnatPath(
   prerouting: SavedChain | undefined,
-  read: (chain: string) => Steps<SavedChain | undefined>,
-): Steps<SavedChains> {
+  read: (chain: string) => CommandSteps<SavedChain | undefined>,
+): CommandSteps<SavedChains> {
   const traces = new Map<string, Trace>();
-  function* traceRule(line: string): Steps<Trace> {
+  function* traceRule(line: string): CommandSteps<Trace> {
     const rule = parseForeignRule(line.replace(/^-A \S+ ?/, ''));
     if (rule.target === '' || isTranslation(rule))
-      return { translates: isTranslation(rule), chains: new Map() };
+      return { leadsToDnat: isTranslation(rule), chains: new Map() };
     const trace = traces.get(rule.target) ?? (yield* traceChain(rule.target));
     traces.set(rule.target, trace);
     return trace;
   }
-  function* traceChain(name: string): Steps<Trace> {
+  function* traceChain(name: string): CommandSteps<Trace> {
     const chain = yield* read(name);
     const chains: SavedChains = new Map(chain && [[name, { ...chain, text: '' }]]);
     for (const line of listLines(chain)) {
-      const below = yield* traceRule(line);
-      if (below.translates)
-        return { ...below, chains: new Map(below.chains).set(name, { policy: '-', text: `${line}\n` }) };
-      for (const entry of below.chains) chains.set(...entry);
+      const targetTrace = yield* traceRule(line);
+      if (targetTrace.leadsToDnat)
+        return {
+          ...targetTrace,
+          chains: new Map(targetTrace.chains).set(name, { policy: '-', text: `${line}\n` }),
+        };
+      for (const entry of targetTrace.chains) chains.set(...entry);
     }
-    return { translates: false, chains };
+    return { leadsToDnat: false, chains };
   }
   const kept: SavedChains = new Map();
   for (const line of listLines(prerouting))
@@ -102,7 +108,7 @@ export function* traceTranslations(
 
 interface Trace {
   /** Whether the rule or chain leads to DNAT. */
-  readonly translates: boolean;
-  /** The chains that prove it. */
+  readonly leadsToDnat: boolean;
+  /** The chains that show this result: one path to a DNAT rule, or else all chains that were visited. */
   readonly chains: SavedChains;
 }

@@ -1,12 +1,14 @@
 /**
  * Reads and edits the chains that have native rules, which were written with nft. One such rule keeps iptables-nft from
  * listing a chain, and from deleting a rule of it by its text. Other native rules are worse, because iptables lists
- * them without one of their conditions. Such a chain is therefore read by netlink. iptables still inserts our jumps,
- * which are then known by their handles, and deleted by netlink. The text of a jump that another process has written is
- * unknown, so that jump is replaced once.
+ * them without one of their conditions (it *misprints* them). Such a chain is therefore read by netlink. iptables still
+ * inserts our jumps, which are then known by their handles, and deleted by netlink. The text of a jump that another
+ * process has written is unknown, so that jump is replaced once.
+ *
+ * We *open* a firewall by jumps that accept our traffic before the rules that deny all the rest.
  */
 import { splitIntoChunks, LvsError } from '#base';
-import { isOpeningJump, parseForeignRule, oldUnreadableModule } from '../firewall/foreign-rule.ts';
+import { isOpeningJump, parseForeignRule, formerlyReadableModule } from '../firewall/foreign-rule.ts';
 import { isClusterRule } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
 import { isLastJump } from '../rules/extra-jumps.ts';
@@ -16,7 +18,7 @@ import { resolveSets } from './native-sets.ts';
 import { NFTA_RULE_HANDLE, printNativeRule, unreadableMatch, type PrintedRule } from './native-text.ts';
 import { listTables, tableRequest, type NftablesClient } from './nftables-client.ts';
 import { formatChainName, type ChainName } from './nftables-events.ts';
-import type { Steps } from './run-command.ts';
+import type { CommandSteps } from './run-command.ts';
 import { listLines, type SavedChain, type SavedChains } from './saved-chains.ts';
 
 const NFT_MSG_GETRULE = 7;
@@ -39,7 +41,7 @@ interface ChainCopy {
    * The handles of the rules that may still have been readable when our jumps were placed. Undefined while iptables
    * still lists the chain.
    */
-  readonly oldHandles: ReadonlySet<bigint> | undefined;
+  readonly formerlyReadableHandles: ReadonlySet<bigint> | undefined;
 }
 
 /** What one input of `iptables-restore` does to a chain. */
@@ -48,14 +50,15 @@ interface Edit {
   readonly rules: { readonly text: string; readonly handle?: bigint; isDeleted?: true }[];
   readonly added: string[];
   /**
-   * For each rule text, the index at which the search for the next rule to delete goes on. That keeps it linear,
-   * because 0.6.0 has left thousands of equal jumps on some hosts.
+   * For each rule text, the index at which the search for the next rule to delete goes on. That keeps the search
+   * linear, which matters because version 0.6.0 has left thousands of equal jumps on some hosts.
    */
-  readonly searched: Map<string, number>;
+  readonly searchPositions: Map<string, number>;
 }
 
 const isOwn = ({ target = '' }: PrintedRule): boolean => ownChainPattern.test(target);
-const isOpening = (rule: PrintedRule): boolean => isOwn(rule) && isOpeningJump(parseForeignRule(rule.text));
+const isOwnOpeningJump = (rule: PrintedRule): boolean =>
+  isOwn(rule) && isOpeningJump(parseForeignRule(rule.text));
 const targetOf = (text: string): string => text.slice(text.lastIndexOf(' ') + 1);
 
 export class UnreadableChains {
@@ -73,7 +76,7 @@ export class UnreadableChains {
     );
   }
 
-  /** Notes that iptables has listed these chains. */
+  /** Drops the copies of the chains that iptables has listed correctly. */
   forget(isListed: (chain: ChainName) => boolean): void {
     for (const [key, { chain }] of this.#copies) if (isListed(chain)) this.#copies.delete(key);
   }
@@ -84,7 +87,9 @@ export class UnreadableChains {
     return (this.#nftables.dump(request, () => true)?.length ?? 0) > 0;
   }
 
-  /** Selects the chains that iptables has listed wrongly. Only `filter` is searched for other causes than sets. */
+  /**
+   * Selects the chains that iptables has listed wrongly. A table other than `filter` is checked only if it has sets.
+   */
   listMisprinted(family: string, table: string, listed: SavedChains): readonly string[] {
     if (table !== 'filter' && !this.hasSets(family, table)) return [];
     return [...listed].flatMap(([name, chain]) => {
@@ -98,9 +103,9 @@ export class UnreadableChains {
 
   /**
    * Returns a chain as iptables would print it.
-   * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its owner opens
-   * its ports, so we must pass neither its policy nor its last rule.
-   * @param listed what iptables has printed, which is right but for some rules
+   * @param hidesNative whether to show a firewall that was written with nft as if it denied nothing. Its administrator
+   * decides which ports are open, so our jumps must bypass neither its policy nor its last rule.
+   * @param listed what iptables has printed. It is used for the rules that are not misprinted.
    * @returns undefined if the chain has gone
    */
   printChain(chain: ChainName, hidesNative: boolean, listed?: SavedChain): SavedChain | undefined {
@@ -112,30 +117,34 @@ export class UnreadableChains {
       hidesNative && base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
     const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
     const lines = listLines(listed);
-    const oldHandles = lines.length === found.length ? undefined : this.#findOld(chain, found);
+    const formerlyReadableHandles =
+      lines.length === found.length ? undefined : this.#findFormerlyReadable(chain, found);
     const print = (rule: PrintedRule, index: number): string => {
-      if (oldHandles === undefined && !isMisprinted(rule.conditions, lines[index]))
+      if (formerlyReadableHandles === undefined && !isMisprinted(rule.conditions, lines[index]))
         return normalizeSpelling(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
-      const known = written.get(rule.handle) ?? '';
-      if (isOwn(rule)) return targetOf(known) === rule.target ? known : `${unreadableMatch} ${rule.text}`;
+      const writtenText = written.get(rule.handle) ?? '';
+      if (isOwn(rule))
+        return targetOf(writtenText) === rule.target ? writtenText : `${unreadableMatch} ${rule.text}`;
       const text = isNative ? unreadableMatch : resolveSets(rule, chain, this.#nftables);
-      return oldHandles?.has(rule.handle) === true
-        ? text.replace(unreadableMatch, `-m ${oldUnreadableModule}`)
+      return formerlyReadableHandles?.has(rule.handle) === true
+        ? text.replace(unreadableMatch, `-m ${formerlyReadableModule}`)
         : text;
     };
     const rules = found.map((rule, index) => ({ ...rule, text: print(rule, index) }));
-    if (!ownChainPattern.test(chain.name)) this.#copies.set(key, { chain, rules, written, oldHandles });
+    if (!ownChainPattern.test(chain.name))
+      this.#copies.set(key, { chain, rules, written, formerlyReadableHandles });
     return {
-      policy: base === undefined ? '-' : base.isDenying && !isNative ? 'DROP' : 'ACCEPT',
+      policy: base === undefined ? '-' : base.hasDropPolicy && !isNative ? 'DROP' : 'ACCEPT',
       text: rules.map(({ text }) => `-A ${chain.name} ${text}\n`).join(''),
     };
   }
 
   /**
-   * Carries out an input of `iptables-restore`. New jumps come before old ones go, so that no packet misses both.
+   * Carries out an input of `iptables-restore`, by yielding commands for the caller to run. New jumps are inserted
+   * before old ones are deleted, so that no packet misses both.
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
-  *write(family: string, input: string, restore: (input: string) => Steps<void>): Steps<void> {
+  *write(family: string, input: string, restore: (input: string) => CommandSteps<void>): CommandSteps<void> {
     if (this.#copies.size === 0) return yield* restore(input);
     for (const [part, table = ''] of input.matchAll(/^\*(\w+)\n[^]*?^COMMIT\n/gm)) {
       const edits = new Map<ChainCopy, Edit>();
@@ -160,16 +169,16 @@ export class UnreadableChains {
     const edit: Edit = edits.get(copy) ?? {
       rules: copy.rules.map((rule) => ({ ...rule })),
       added: [],
-      searched: new Map(),
+      searchPositions: new Map(),
     };
     edits.set(copy, edit);
-    const { rules, added, searched } = edit;
+    const { rules, added, searchPositions } = edit;
     if (verb === 'D') {
-      for (let at = searched.get(text) ?? 0; at < rules.length; at++) {
+      for (let at = searchPositions.get(text) ?? 0; at < rules.length; at++) {
         const rule = rules[at];
         if (rule?.handle === undefined || rule.isDeleted === true || rule.text !== text) continue;
         rule.isDeleted = true;
-        searched.set(text, at);
+        searchPositions.set(text, at);
         break;
       }
       return [];
@@ -181,15 +190,18 @@ export class UnreadableChains {
     return [next === undefined ? `-A ${name} ${text}` : `-I ${name} ${index + 1} ${text}`];
   }
 
+  /**
+   * Completes an edit after `iptables-restore` has run: learns the handles of the new jumps, and deletes the old ones.
+   */
   #finish(copy: ChainCopy, { rules, added }: Edit): void {
     const { chain, written } = copy;
     const known = new Set(copy.rules.map(({ handle }) => handle));
     // Handles rise in the order of the commands.
-    const fresh = (this.#dump(chain) ?? [])
+    const newJumps = (this.#dump(chain) ?? [])
       .filter((rule) => isOwn(rule) && !known.has(rule.handle))
       .toSorted((a, b) => Number(a.handle - b.handle));
-    if (fresh.length === added.length)
-      fresh.forEach(({ handle }, index) => written.set(handle, added[index] ?? ''));
+    if (newJumps.length === added.length)
+      newJumps.forEach(({ handle }, index) => written.set(handle, added[index] ?? ''));
     const deletedHandles = rules.flatMap(({ handle, isDeleted }) =>
       isDeleted === true ? (handle ?? []) : [],
     );
@@ -204,36 +216,42 @@ export class UnreadableChains {
   }
 
   /**
-   * Selects the rules that may have been readable when our jumps were placed, so that the jumps already allow for them.
-   * A later rule may restrict clients in a way that they do not.
+   * Selects the rules that iptables may still have shown when our jumps were placed, so that the jumps already allow
+   * for them. A rule that came later may restrict clients in a way that our jumps ignore.
    */
-  #findOld(chain: ChainName, found: readonly PrintedRule[]): ReadonlySet<bigint> {
+  #findFormerlyReadable(chain: ChainName, found: readonly PrintedRule[]): ReadonlySet<bigint> {
     if (chain.table !== 'filter') return new Set();
-    const { rules = [], oldHandles } = this.#copies.get(formatChainName(chain)) ?? {};
-    if (oldHandles !== undefined) {
+    const { rules = [], formerlyReadableHandles } = this.#copies.get(formatChainName(chain)) ?? {};
+    if (formerlyReadableHandles !== undefined) {
       const present = new Set(found.map(({ handle }) => handle));
       // A rule counts as new if the rule between it and our jumps was deleted. Otherwise a ban could be mistaken for
       // the deleted catch-all (a rule that denies all the rest) that those jumps were meant to pass.
       const followsDeletedRule = (index: number): boolean => {
-        const [jump, gone] = [rules[index - 2], rules[index - 1]];
+        const [jump, previous] = [rules[index - 2], rules[index - 1]];
         return (
-          jump !== undefined && gone !== undefined && isOwn(jump) && !isOwn(gone) && !present.has(gone.handle)
+          jump !== undefined &&
+          previous !== undefined &&
+          isOwn(jump) &&
+          !isOwn(previous) &&
+          !present.has(previous.handle)
         );
       };
       return new Set(
         rules.flatMap(({ handle }, index) =>
-          oldHandles.has(handle) && present.has(handle) && !followsDeletedRule(index) ? handle : [],
+          formerlyReadableHandles.has(handle) && present.has(handle) && !followsDeletedRule(index)
+            ? handle
+            : [],
         ),
       );
     }
     // Handles rise within a table, so a rule with a lower handle than our jump is older. An ACCEPT counts even if it is
-    // newer, because one that chose no clients would not have made us write the jumps again.
+    // newer: one that admits all clients alike does not make us write the jumps again, so their handles stay lower.
     const all = this.#nftables.dump(tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain), printNativeRule);
-    const jumps = all?.filter(isOpening) ?? [];
-    const isOld = ({ handle, target, conditions }: PrintedRule): boolean =>
+    const jumps = all?.filter(isOwnOpeningJump) ?? [];
+    const isFormerlyReadable = ({ handle, target, conditions }: PrintedRule): boolean =>
       !isMisprinted(conditions, undefined) &&
       jumps.some((jump) => handle < jump.handle || target === 'ACCEPT');
-    return new Set(found.filter(isOld).map(({ handle }) => handle));
+    return new Set(found.filter(isFormerlyReadable).map(({ handle }) => handle));
   }
 
   /** Whether we have opened this firewall before, or it leads to rules by which iptables accepts known connections. */

@@ -31,9 +31,9 @@ const bfdPorts = [3784, 4784];
 /**
  * A kernel that lacks a needed module runs modprobe for each attempt, so this many calls are skipped after a failure.
  */
-const skippedCalls = 60;
+const callsSkippedAfterFailure = 60;
 
-/** Before conntrack, so that it sees the final port. */
+/** The chain's hook. It runs before conntrack, so that conntrack sees the final port. */
 const base = { type: 'filter', hook: 'output', priority: -300 } as const;
 const NFT_PAYLOAD_TRANSPORT_HEADER = 2;
 const NFT_PAYLOAD_CSUM_INET = 1;
@@ -53,7 +53,7 @@ export class BfdPorts {
       const familyRouters = routers.filter((ip) => ipFamily(ip) === family);
       if (this.#isCurrent(family, familyRouters)) continue;
       this.#nftables.commit(encodeRouters(family, familyRouters));
-      if (!this.#isCurrent(family, familyRouters)) this.#callsToSkip = skippedCalls;
+      if (!this.#isCurrent(family, familyRouters)) this.#callsToSkip = callsSkippedAfterFailure;
     }
   }
 

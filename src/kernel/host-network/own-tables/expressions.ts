@@ -1,6 +1,6 @@
 /**
- * The expressions of which rules of nftables consist. Each must have a form that `nft list ruleset` prints and `nft -f`
- * reads again, or a saved firewall would not load.
+ * The expressions of which rules of nftables consist, as netlink attributes. Each must have a form that `nft list
+ * ruleset` prints and `nft -f` reads again, or a saved firewall would not load.
  */
 import { ipFamily, ipToBytes, type Cidr, type IpFamily } from '#base';
 
@@ -26,7 +26,10 @@ const headers = { network: 1, transport: 2 } as const;
 const metaKeys = { mark: 3, iifname: 6, oifname: 7, l4proto: 16 } as const;
 const conntrackKeys = { state: 0, direction: 1, status: 2, mark: 3, port: 12, IPv4: 20, IPv6: 22 } as const;
 
-/** `keyType` lets nft print a set. `source`, `destination` and `ttl` are offsets in the IP header. */
+/**
+ * `keyType` is nft's number for the type of an address, by which it prints a set. `length` is that of an address, and
+ * `source`, `destination` and `ttl` are offsets in the IP header. `icmp` is the family's protocol number for ICMP.
+ */
 export const families = {
   IPv4: { name: 'ip', protocol: 2, keyType: 7, length: 4, source: 12, destination: 16, ttl: 8, icmp: 1 },
   IPv6: { name: 'ip6', protocol: 10, keyType: 8, length: 16, source: 8, destination: 24, ttl: 7, icmp: 58 },
@@ -41,6 +44,7 @@ export function numberedAttributes(...values: readonly (Value | undefined)[]): r
   return values.flatMap((value, index): Attribute[] => (value === undefined ? [] : [[index + 1, value]]));
 }
 
+/** Encodes the expression of this name. The values are its attributes, in the order of their numbers in nf_tables.h. */
 export function expression(name: string, ...values: readonly (Value | undefined)[]): Attribute {
   return [1, numberedAttributes(name, numberedAttributes(...values))];
 }
@@ -74,6 +78,7 @@ export function loadOriginal(key: IpFamily | 'port', register = firstRegister): 
   return expression('ct', register, conntrackKeys[key], NFT_CT_DIR_ORIGINAL);
 }
 
+/** Keeps these bits of the register, and then inverts the `flipped` ones. */
 export function mask(
   bits: Uint8Array,
   register = firstRegister,
@@ -98,6 +103,7 @@ export function matchProtocol(protocol: number, operator: Operator = '=='): Rule
 
 export const isTcp = matchProtocol(protocolNumbers.TCP);
 
+/** Matches TCP packets by their flags, as `tcp flags & TESTED OPERATOR SET` does in nft. */
 export function matchFlags(tested: number, operator: Operator, set: number): Rule {
   return [
     ...isTcp,
@@ -163,5 +169,5 @@ export const goto = (chain: string): Attribute => expression('immediate', NFT_RE
 export const jump = (chain: string): Attribute =>
   expression('immediate', NFT_REG_VERDICT, verdictData(NFT_JUMP, chain));
 export const drop = expression('immediate', NFT_REG_VERDICT, verdictData(0));
-/** It ends only its own chain and those that have led to it. Other tables still see the packet. */
+/** An accept ends only its own chain and those that have led to it. Other tables still see the packet. */
 export const accept = expression('immediate', NFT_REG_VERDICT, verdictData(1));

@@ -33,7 +33,10 @@ export class FamilyTable {
     { readonly keys: readonly string[]; readonly rules: PacketRules; readonly edits: number } | undefined;
   /** How many elements of verdict maps lead to each chain. */
   readonly #uses = new Map<string, number>();
-  /** The parts for which the kernel lacks a module. Each attempt would run modprobe. */
+  /**
+   * The keys of the parts for which the kernel lacks a module. They are not tried again, because each attempt would run
+   * modprobe.
+   */
   readonly #rejectedKeys = new Set<string>();
 
   constructor(nftables: Nftables, family: IpFamily) {
@@ -50,7 +53,11 @@ export class FamilyTable {
     this.#rejectedKeys.clear();
   }
 
-  /** @returns the parts that are in place */
+  /**
+   * Makes the table consist of the wanted parts. If the kernel rejects them together, each is tried alone, and the
+   * table is written without those that fail.
+   * @returns the parts that are in place
+   */
   keep(wanted: readonly TablePart[], rules: PacketRules): readonly TablePart[] {
     const parts = wanted.filter(({ key }) => !this.#rejectedKeys.has(key));
     if (parts.length > 0 && (this.#edit(parts, rules) || this.#replace(parts, rules))) {
@@ -92,7 +99,7 @@ export class FamilyTable {
     const table = this.#table;
     const vips = listChangedAddresses(from, to).filter((vip) => ipFamily(vip) === table.family);
     const [before, after] = [listElements(parts, from, vips), listElements(parts, to, vips)];
-    const [removed, added] = [without(before, after), without(after, before)];
+    const [removed, added] = [withoutElements(before, after), withoutElements(after, before)];
     const newChains = listTargets(added).filter((chain) => this.#countUse(chain, 1) === 1);
     const unusedChains = listTargets(removed).filter((chain) => this.#countUse(chain, -1) === 0);
     return [
@@ -103,8 +110,8 @@ export class FamilyTable {
     ];
   }
 
-  #countUse({ name }: Chain, step: number): number {
-    const uses = (this.#uses.get(name) ?? 0) + step;
+  #countUse({ name }: Chain, change: number): number {
+    const uses = (this.#uses.get(name) ?? 0) + change;
     if (uses === 0) this.#uses.delete(name);
     else this.#uses.set(name, uses);
     return uses;
@@ -136,7 +143,10 @@ function listElements(
 const listTargets = (elements: readonly SetElement[]): readonly Chain[] =>
   elements.flatMap(({ target }) => target ?? []);
 
-function without(elements: readonly SetElement[], others: readonly SetElement[]): readonly SetElement[] {
+function withoutElements(
+  elements: readonly SetElement[],
+  others: readonly SetElement[],
+): readonly SetElement[] {
   if (elements.length === 0 || others.length === 0) return elements;
   const format = ({ set, key, target }: SetElement): string => `${set} ${key.join()} ${target?.name}`;
   const excluded = new Set(others.map(format));

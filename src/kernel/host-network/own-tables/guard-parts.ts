@@ -1,11 +1,12 @@
 /**
  * Our iptables chain LVS-GUARD rejects clients outside the source ranges, and the ports of a VIP that no service
- * claims. These parts do the same once more in our own nftables table, where no ACCEPT and no reload of iptables can
- * turn it off.
+ * claims. These *parts* (groups of sets and chains) do the same once more in our own nftables table, where no ACCEPT
+ * and no reload of iptables can turn it off. Nothing is rejected on addresses that other programs use too
+ * (`sharedVips`), and unclaimed ports stay open on `openVips`.
  */
 import { formatCidr, type Cidr, type IpFamily } from '#base';
 import { nameChain } from '../rules/chain-parts.ts';
-import { clientPorts } from '../rules/rule-tables.ts';
+import { ephemeralPorts } from '../rules/rule-tables.ts';
 import {
   accept,
   compare,
@@ -43,7 +44,10 @@ const NFT_REJECT_TCP_RST = 1;
 const RELATED = 4;
 const portUnreachable = { IPv4: 3, IPv6: 4 } as const;
 
-/** After the usual firewalls, so that a client whom they drop gets no response, and before IPVS at 99. */
+/**
+ * The chains run after the usual firewalls, so that a client whom those drop gets no response, and before IPVS at
+ * priority 99.
+ */
 const base = { type: 'filter', hook: 'input', priority: 90 } as const;
 const acceptNonSyn = [...matchFlags(tcpFlags.SYN | tcpFlags.ACK, '!=', tcpFlags.SYN), accept];
 
@@ -89,8 +93,8 @@ export function otherPortsPart(family: IpFamily, hasFtp: boolean): TablePart {
   const isClientPort = [
     ...matchProtocol(protocolNumbers.UDP),
     loadPort(),
-    compare('>=', twoBytes(clientPorts.port)),
-    compare('<=', twoBytes(clientPorts.endPort)),
+    compare('>=', twoBytes(ephemeralPorts.port)),
+    compare('<=', twoBytes(ephemeralPorts.endPort)),
   ];
   const admitted = [
     [destination, isNotIn(closedSet)],

@@ -1,7 +1,7 @@
 /**
  * Keeps our packet marks right on a host with a pod network such as Calico, which always moves its iptables rules ahead
- * of ours. These chains are in our own nftables table and run after the pod network's, so every network policy still
- * applies.
+ * of ours. Each *part* is a group of sets and chains in our own nftables table. They run after the pod network's
+ * chains, so every network policy still applies. `policyBits` are the bits of a mark that network policies set.
  */
 import type { IpFamily } from '#base';
 import {
@@ -106,7 +106,8 @@ export function formerMasterPart(family: IpFamily, devices: readonly string[]): 
 
 /**
  * Sets the service's mark on the open connections of transparent caches, because Calico accepts their packets before
- * the rules of intercept-rules.ts can.
+ * the rules of intercept-rules.ts can. With the action `Serve`, IPVS gets all connections, with `Route` none, and
+ * otherwise only its open TCP connections.
  */
 export function interceptedPart(interceptions: readonly Interception[]): TablePart {
   const active = interceptions.filter(({ action }) => action !== 'Route');
@@ -131,10 +132,10 @@ export function interceptedPart(interceptions: readonly Interception[]): TablePa
 export function exactMarksPart(family: IpFamily): TablePart {
   const setPrefix = 'marked-';
   const isIntercepted = matchMarks(interceptMarks.first, interceptMarks.mask & ~policyBits);
-  const hasBits = [loadMeta('mark'), mask(hostOrder(policyBits)), compare('!=', hostOrder(0))];
+  const hasPolicyBits = [loadMeta('mark'), mask(hostOrder(policyBits)), compare('!=', hostOrder(0))];
   const clear = [loadMeta('mark'), mask(hostOrder(~policyBits)), storeMark];
   const rules = [...lookUpPorts(setPrefix, family), isIntercepted].map((match) => [
-    ...hasBits,
+    ...hasPolicyBits,
     ...match,
     ...clear,
   ]);

@@ -61,6 +61,7 @@ export interface NatBypassOptions {
 const natTypes = { source: 0, destination: 1 } as const;
 
 const isLocalDestination = matchLocalDestination('==');
+/** Matches health checks through a VIP. Their sockets set the firewall mark of the service. */
 const isProbe = [
   loadMeta('mark'),
   mask(hostOrder(serviceMarkMask)),
@@ -77,10 +78,16 @@ export function translateToItself(family: IpFamily, which: keyof typeof natTypes
 
 type Base = NonNullable<Chain['base']>;
 
-function firstChain(name: string, type: Base['type'], hook: Base['hook'], rules: readonly Rule[]): Chain {
+function makeEarliestChain(
+  name: string,
+  type: Base['type'],
+  hook: Base['hook'],
+  rules: readonly Rule[],
+): Chain {
   return { name, base: { type, hook, priority: bypassPriority }, rules };
 }
 
+/** Returns the sets and chains of the bypass, as one part of our nftables table. */
 export function natBypassPart(bypass: NatBypassOptions): TablePart {
   return {
     key: JSON.stringify(bypass),
@@ -117,8 +124,8 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions):
       toVips(...arrival, ...isLocalDestination, ...translateToItself(family, 'destination')),
     );
     chains.push(
-      firstChain(nftablesChains.clients.name, 'nat', 'prerouting', rules),
-      firstChain(nftablesChains.probes.name, 'nat', 'output', [
+      makeEarliestChain(nftablesChains.clients.name, 'nat', 'prerouting', rules),
+      makeEarliestChain(nftablesChains.probes.name, 'nat', 'output', [
         [...isProbe, ...translateToItself(family, 'destination')],
       ]),
     );
@@ -129,14 +136,17 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions):
       ...isLocalDestination,
       ...translateToItself(family, 'source'),
     );
-    chains.push(firstChain(nftablesChains.direct.name, 'nat', 'postrouting', rules));
+    chains.push(makeEarliestChain(nftablesChains.direct.name, 'nat', 'postrouting', rules));
   }
   if (wanted.hidesInvalid) {
     const untrack = expression('notrack');
     const fromVips = [loadAddress(family, 'source'), isIn('vips'), untrack];
     chains.push(
-      firstChain(nftablesChains.invalidInput.name, 'filter', 'input', toVips(untrack)),
-      firstChain(nftablesChains.invalidForward.name, 'filter', 'forward', [...toVips(untrack), fromVips]),
+      makeEarliestChain(nftablesChains.invalidInput.name, 'filter', 'input', toVips(untrack)),
+      makeEarliestChain(nftablesChains.invalidForward.name, 'filter', 'forward', [
+        ...toVips(untrack),
+        fromVips,
+      ]),
     );
   }
   return chains;
@@ -148,15 +158,20 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions):
  */
 export function clientAddressesPart(family: IpFamily): TablePart {
   const set = 'nat-vips';
-  const isTranslated = [loadOriginal(family), isIn(set), loadAddress(family, 'destination'), isNotIn(set)];
+  const isSentToNatServer = [
+    loadOriginal(family),
+    isIn(set),
+    loadAddress(family, 'destination'),
+    isNotIn(set),
+  ];
   const rules = [
     [...hasDnat, accept],
-    [...isTranslated, ...translateToItself(family, 'source')],
+    [...isSentToNatServer, ...translateToItself(family, 'source')],
   ];
   return {
     key: 'client addresses',
     sets: [addressSet(set)],
-    chains: [firstChain(nftablesChains.clientAddresses.name, 'nat', 'postrouting', rules)],
+    chains: [makeEarliestChain(nftablesChains.clientAddresses.name, 'nat', 'postrouting', rules)],
     listElements: ({ vips }) => addressElements(set, vips),
   };
 }

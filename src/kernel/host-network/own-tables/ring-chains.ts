@@ -1,6 +1,6 @@
 /**
- * The state machine by which a director records its TCP connections to routed VIPs and relays all others
- * (ring-transitions.ts), as chains and sets of nftables.
+ * The state machine by which a director records its TCP connections to routed VIPs, and relays all others to the next
+ * director of the *ring* (ring-transitions.ts), as chains and sets of nftables.
  */
 import { ipToBytes, type IpAddress, type IpFamily } from '#base';
 import { ringMarks } from '../marks.ts';
@@ -20,16 +20,19 @@ import { nftablesChains } from '../own-chains.ts';
 
 const NFT_DYNSET_OP_UPDATE = 1;
 const NFT_DYNSET_OP_DELETE = 2;
-/** Directly after the table `raw` of iptables, which marks the packets, and before conntrack. */
+/**
+ * The chain's hook. It runs directly after the table `raw` of iptables, which marks the packets, and before conntrack.
+ */
 const base = { type: 'filter', hook: 'prerouting', priority: -299 } as const;
-/** "LVRL" in ASCII. */
+/** The seed of the connection hash: "LVRL" in ASCII. */
 const seed = 0x4c56524c;
 const modulus = 0xffffffff;
 const icmpHeaderBytes = 8;
 
 /**
- * The most entries of each set, which bounds the memory at about 100 bytes for each entry. ring-transitions.ts explains
- * the states.
+ * The most entries of each set, which bounds the memory at about 100 bytes for each entry. `new`, `open`, `closing` and
+ * `closed` are states of a connection, `stray` has those that no director has recorded, and `moved` has the VIPs for
+ * which a relayed packet has lately arrived.
  */
 const capacities: Readonly<Record<RingSet, number>> = {
   open: 2 ** 21,
@@ -44,6 +47,7 @@ const capacities: Readonly<Record<RingSet, number>> = {
 export const nameSet = (set: RingSet): string => `tcp-${set}`;
 
 export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
+  // With `Both`, ipsets still decide about each packet, and these sets are only being filled.
   const transitions = listTransitions(ring, makeNftablesTerms(family), ring.record === 'Both');
   return {
     sets: ringSets.map((set) => ({ name: nameSet(set), keyParts: ['mark'], capacity: capacities[set] })),
@@ -72,9 +76,9 @@ function makeNftablesTerms(family: IpFamily): RingRuleTerms<nft.Rule> {
   return {
     isTcp: nft.isTcp,
     isSyn: nft.matchFlags(SYN | ACK, '==', SYN),
-    isPlain: nft.matchFlags(FIN | SYN | RST, '==', 0),
+    isMidstream: nft.matchFlags(FIN | SYN | RST, '==', 0),
     isFin: nft.matchFlags(FIN | RST, '==', FIN),
-    isEnd: nft.matchFlags(FIN | RST, '!=', 0),
+    isFinOrReset: nft.matchFlags(FIN | RST, '!=', 0),
     isUnmarked: nft.matchMark(0),
     isIn: (set) => [...key, nft.isIn(nameSet(set))],
     isNotIn: (set) => [...key, nft.isNotIn(nameSet(set))],

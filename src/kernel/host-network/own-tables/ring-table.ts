@@ -27,7 +27,7 @@ const NFTA_TABLE_NAME = 1;
 const NFTA_TABLE_HANDLE = 4;
 const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
 /** Counting stops here, because the kernel does not report the size of a set, and lists it in quadratic time. */
-const countMax = 5000;
+const maxCount = 5000;
 
 const tableOf = (family: IpFamily): Table => ({ family, name: ownTables.ring });
 
@@ -46,6 +46,7 @@ export class RingTable {
   /** Whether the kernel can run the table. It needs rules that delete set elements, which came with Linux 5.4. */
   get isAvailable(): boolean {
     if (this.#isAvailable !== undefined) return this.#isAvailable;
+    // The test writes the table of a ring with dummy settings, and deletes it in the same transaction.
     const contents = describeRingTable(makeJoiningRing([], { tcp: 1, tcpFin: 1 }, 'Nftables'), 'IPv4');
     const untrack = { name: 'untrack', rules: [[expression('notrack')]] };
     return (this.#isAvailable = this.#nftables.commit(
@@ -60,19 +61,19 @@ export class RingTable {
    */
   keep(ring: Ring, family: IpFamily): boolean {
     const [last, handle] = [this.#written.get(family), this.#readHandle(family)];
-    const isKept = handle !== undefined && handle === (last?.handle ?? handle);
+    const isSameTable = handle !== undefined && handle === (last?.handle ?? handle);
     const countEdits = (): number => this.#nftables.countRuleEdits(families[family].name, ownTables.ring);
-    if (isKept && last?.edits === countEdits() && isEqualJson(last.ring, ring)) return false;
+    if (isSameTable && last?.edits === countEdits() && isEqualJson(last.ring, ring)) return false;
     const table = tableOf(family);
     const requests = encodeTable(table, describeRingTable(ring, family));
-    const isEdited = isKept && this.#nftables.commit(requests);
-    if (!isEdited && !this.#nftables.commit([...encodeRemoval(table), ...requests]))
+    const isUpdatedInPlace = isSameTable && this.#nftables.commit(requests);
+    if (!isUpdatedInPlace && !this.#nftables.commit([...encodeRemoval(table), ...requests]))
       throw new LvsError(
         'LVS_NETFILTER_UNAVAILABLE',
         `The kernel has rejected the nftables table ${table.name} for ${family}.`,
       );
     this.#written.set(family, { ring, edits: countEdits(), handle: this.#readHandle(family) });
-    return !isEdited;
+    return !isUpdatedInPlace;
   }
 
   /** @returns whether the kernel has accepted all */
@@ -92,14 +93,14 @@ export class RingTable {
         nftTableRequest(tableOf(family), 'GETSETELEM', { [NFTA_SET_ELEM_LIST.SET]: nameSet(state) }),
         (message) => {
           const messageCount = countElements(message);
-          // The error ends the dump, because it leads to closing the socket, and nothing else would.
-          if ((count += messageCount) > countMax) throw new RangeError('too many elements');
+          // Throwing is the only way to end the dump early, because it leads to closing the socket.
+          if ((count += messageCount) > maxCount) throw new RangeError('too many elements');
           return messageCount;
         },
       );
       return counts.reduce((a, b) => a + b, 0);
     } catch (error) {
-      if (count > countMax) return Number.POSITIVE_INFINITY;
+      if (count > maxCount) return Number.POSITIVE_INFINITY;
       throw error;
     } finally {
       connection.close();

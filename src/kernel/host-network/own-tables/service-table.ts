@@ -1,7 +1,8 @@
 /**
  * Chooses what our nftables tables `ip lvs-operator` and `ip6 lvs-operator` contain. Each *part* has the sets and
- * chains of one feature. Releases since 0.3.0 replace or delete tables of these names, so a rollback leaves no outdated
- * source ranges behind.
+ * chains of one feature. Whether one is needed depends on the *traits* of the VIPs, such as `restricted` for a VIP with
+ * source ranges; see `AddressTrait`. Releases since 0.3.0 replace or delete tables of these names, so a rollback leaves
+ * no outdated source ranges behind.
  */
 import { isEqualJson, type IpFamily } from '#base';
 import { ipFamilies } from '../netfilter/iptables-commands.ts';
@@ -22,13 +23,16 @@ import type { TablePart } from './table-part.ts';
 export interface ServiceTableContext {
   /** The backend of our iptables rules. Those rules already bypass the NAT rules of their own backend. */
   readonly backend: NetfilterBackend;
-  /** Whether another table drops INVALID packets. */
+  /** Whether to hide INVALID packets of VIPs from conntrack, because another table drops them. */
   readonly hidesInvalid?: boolean;
-  /** Whether NAT would work untracked, and so unseen by any `masquerade`, had the director not turned tracking on. */
+  /**
+   * Whether to keep the `masquerade` rules of other tables away from NAT services without SNAT. Those rules see the
+   * packets only because the director has turned conntrack on for IPVS.
+   */
   readonly keepsClientAddresses?: boolean;
   /**
-   * Whether a pod network accepts packets before our iptables chain LVS-GUARD can reject them, which cannot move ahead
-   * of it.
+   * Whether a pod network accepts packets before our iptables chain LVS-GUARD can reject them. That chain cannot move
+   * ahead of the pod network's rules.
    */
   readonly isBehindPodNetwork?: boolean;
   /** The chains of iptables' table `nat` in which no foreign rule precedes ours. */
@@ -91,8 +95,7 @@ export class ServiceTable {
           if (!inPlace.includes(part)) rejected.push(...part.chains.map(({ name }) => name));
         if (bypass === undefined) return [];
         return familyChains.filter(
-          ({ canTranslate, priority }) =>
-            canTranslate && (!inPlace.includes(bypass) || priority <= bypassPriority),
+          ({ canDnat, priority }) => canDnat && (!inPlace.includes(bypass) || priority <= bypassPriority),
         );
       }),
     );
@@ -121,8 +124,8 @@ function chooseParts(
   const protocols = (['TCP', 'UDP', 'SCTP'] as const).filter((protocol) => hasTrait(rules, protocol, family));
   if (hasTrait(rules, 'sourceNat', family))
     parts.push(sourceNatPart(family, protocols, chooseShortcuts(rules, family, foreign, leadingNatChains)));
-  // If any service has SNAT, the host's own rules may masquerade the other NAT services too. Every release has behaved
-  // so.
+  // If any service has SNAT, the host's own rules may masquerade the other NAT services too, and that is not prevented.
+  // Installations may rely on it, because every release has behaved so.
   if (keepsClientAddresses && !hasTrait(rules, 'sourceNat') && foreign.some(canMasquerade))
     parts.push(clientAddressesPart(family));
   return parts;
@@ -140,12 +143,13 @@ function chooseShortcuts(
 ): NatShortcuts {
   const { acceptIn = [], uplinks = [] } = indexRules(rules).host;
   const has = (trait: AddressTrait): boolean => hasTrait(rules, trait, family);
-  // If another nftables table has DNAT, `natBypassPart` already keeps it away. Addresses that other programs use too
-  // keep their DNAT.
+  // The shortcut is needed only if iptables has the DNAT rules of other programs (`acceptIn`). If another nftables
+  // table has DNAT, `natBypassPart` already keeps it away. Addresses that other programs use too (`sharedVips`) keep
+  // their DNAT.
   const canBypassDnat =
     acceptIn.includes(`${family} PREROUTING`) &&
     leading.includes('PREROUTING') &&
-    !foreign.some(({ canTranslate }) => canTranslate) &&
+    !foreign.some(({ canDnat }) => canDnat) &&
     !has('sharedVips');
   return {
     keptUplinks: canBypassDnat && has('TCP') ? uplinks : [],
@@ -163,6 +167,8 @@ function chooseMarkParts(
   const { interceptions = [] } = indexRules(rules).host;
   const intercepted = interceptions.filter((interception) => interception.family === family);
   if (!hasTrait(rules, 'claims', family) && intercepted.length === 0) return [];
+  // Packets get our marks if a service is selected by a mark (`marked`), if health checks go through a VIP (`probed`),
+  // or if this host is also a real server (`servedHere`).
   const setsMarks = (['marked', 'probed', 'servedHere'] as const).some((trait) => hasTrait(rules, trait));
   const parts = setsMarks || interceptions.length > 0 ? [clearMarksPart] : [];
   if (hasTrait(rules, 'marked', family) || intercepted.length > 0) parts.push(exactMarksPart(family));
@@ -181,17 +187,19 @@ function chooseBypass(
 ): TablePart | undefined {
   const { host } = indexRules(rules);
   const wanted = {
-    keepsDestination: foreign.some(({ canTranslate }) => canTranslate),
+    keepsDestination: foreign.some(({ canDnat }) => canDnat),
     keepsSource: rules.directTracking !== undefined && foreign.some(canMasquerade),
     hidesInvalid,
   };
   // `evading` is the trait of a VIP whose packets may bypass the NAT of other programs.
   if (!hasTrait(rules, 'evading', family) || !Object.values(wanted).includes(true)) return undefined;
-  // Beside kube-proxy, the packets of local pods are left to it.
+  // If iptables has DNAT rules, as with kube-proxy, only packets from the uplinks bypass them. Those of local pods are
+  // left to kube-proxy.
   const hasProxy = host.acceptIn?.includes(`${family} PREROUTING`) === true;
   return natBypassPart({
     ...wanted,
     family,
+    // `openVips` leave their unclaimed ports to the host, and so are matched by port.
     hasPorts: hasTrait(rules, 'openVips', family),
     uplinks: hasProxy ? (host.uplinks ?? []) : undefined,
   });

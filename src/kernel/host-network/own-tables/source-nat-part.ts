@@ -17,13 +17,14 @@ import { nftablesChains } from '../own-chains.ts';
 import type { PortSpan } from '../types.ts';
 
 const NF_NAT_RANGE_PROTO_RANDOM_FULLY = 0x10;
-// The table `nat` of iptables is at -100 and 100, and a translated connection passes no later chain.
+// The table `nat` of iptables has the priorities -100 (DNAT) and 100 (SNAT). A connection that one chain has translated
+// passes no later chain.
 const beforeDnat = { type: 'nat', hook: 'prerouting', priority: -101 } as const;
 const beforeSnat = { type: 'nat', hook: 'postrouting', priority: 99 } as const;
 const afterSnat = { ...beforeSnat, priority: 101 } as const;
 const setPrefix = 'snat-';
 
-function renderRules(family: IpFamily, protocols: readonly PortSpan['protocol'][]): readonly Rule[] {
+function renderSnatRules(family: IpFamily, protocols: readonly PortSpan['protocol'][]): readonly Rule[] {
   const masquerade = expression('masq', NF_NAT_RANGE_PROTO_RANDOM_FULLY);
   return [
     // A packet that is still for the VIP goes to a DR server or to another director.
@@ -41,8 +42,8 @@ function renderRules(family: IpFamily, protocols: readonly PortSpan['protocol'][
 
 /**
  * Where one lookup in the set of SNAT ports saves a new TCP connection the walk through our iptables chains. Those
- * chains stay, and take over if this table is deleted. UDP has no shortcut, because our iptables SNAT leaves datagrams
- * with `onePacket` to the rules of other programs.
+ * chains stay, and take over if this table is deleted. UDP has no shortcut, because our iptables SNAT leaves the
+ * datagrams of one-packet scheduling (`onePacket`) to the rules of other programs.
  */
 export interface NatShortcuts {
   /**
@@ -63,7 +64,7 @@ function renderShortcuts(family: IpFamily, { keptUplinks, translates }: NatShort
       ...translateToItself(family, 'destination'),
     ]),
   );
-  const sourceNatRules = translates ? renderRules(family, ['TCP']) : [];
+  const sourceNatRules = translates ? renderSnatRules(family, ['TCP']) : [];
   return [
     { name: nftablesChains.earlyDnatBypass.name, base: beforeDnat, rules: dnatBypassRules },
     { name: nftablesChains.earlySourceNat.name, base: beforeSnat, rules: sourceNatRules },
@@ -71,8 +72,8 @@ function renderShortcuts(family: IpFamily, { keptUplinks, translates }: NatShort
 }
 
 /**
- * Does the SNAT while a firewall's reload has removed our iptables chain LVS-SNAT. Without any rule that needs NAT, the
- * kernel would also stop translating the open connections.
+ * Returns the part of our nftables table that does the SNAT while a firewall's reload has removed our iptables chain
+ * LVS-SNAT. Without any rule that needs NAT, the kernel would also stop translating the open connections.
  */
 export function sourceNatPart(
   family: IpFamily,
@@ -84,7 +85,7 @@ export function sourceNatPart(
     sets: portSets(setPrefix),
     chains: [
       ...renderShortcuts(family, shortcuts),
-      { name: nftablesChains.sourceNat.name, base: afterSnat, rules: renderRules(family, protocols) },
+      { name: nftablesChains.sourceNat.name, base: afterSnat, rules: renderSnatRules(family, protocols) },
     ],
     listElements: ({ sourceNat }) => sourceNat.flatMap((span) => portElements(setPrefix, span)),
   };

@@ -41,7 +41,7 @@ const keyTypes = { protocol: 12, port: 13, mark: 19 } as const;
 /** An attribute holds at most 64 KiB. */
 const elementsPerMessage = 500;
 /** The interval of a set's garbage collection, each run of which walks the whole set. */
-const collectionMs = 5000;
+const gcIntervalMs = 5000;
 
 const NFTA_LIST_ELEM = 1;
 const NFTA_CHAIN = { NAME: 3, HOOK: 4, TYPE: 7 } as const;
@@ -80,7 +80,7 @@ export interface SetDefinition {
   readonly keyParts: readonly (keyof typeof keyTypes)[];
   /** Whether each element leads to a chain. */
   readonly isMap?: boolean;
-  /** Set if rules add elements, which expire. */
+  /** The most elements. It is set if the rules themselves add elements, which then expire. */
   readonly capacity?: number;
 }
 
@@ -132,7 +132,7 @@ function encodeSet(
     ...(capacity !== undefined && {
       [NFTA_SET.FLAGS]: NFT_SET_TIMEOUT | NFT_SET_EVAL,
       [NFTA_SET.DESC]: numberedAttributes(capacity),
-      [NFTA_SET.GC_INTERVAL]: collectionMs,
+      [NFTA_SET.GC_INTERVAL]: gcIntervalMs,
     }),
   });
 }

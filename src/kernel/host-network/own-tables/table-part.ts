@@ -33,7 +33,10 @@ export function addressElements(set: string, vips: readonly IpAddress[]): readon
 
 const blockSize = 256;
 
-/** A range of ports is stored as whole blocks and single ports, because keys of several parts have ranges only from Linux 5.6. */
+/**
+ * The two sets that hold ports. A range is stored as aligned blocks of 256 ports, and single ports for the rest,
+ * because concatenated keys can have ranges only from Linux 5.6.
+ */
 export function portSets(setPrefix: string, isMap = false): readonly SetDefinition[] {
   return ['ports', 'blocks'].map((kind) => ({
     name: setPrefix + kind,
@@ -59,19 +62,22 @@ export function portElements(
   return elements;
 }
 
-/** Returns one rule that looks up the destination port, and one for its block. */
+/**
+ * Returns one match that looks up the destination port, and one that looks up its block. With `isOriginal`, they take
+ * the address and port to which the client has connected, before any translation.
+ */
 export function lookUpPorts(
   setPrefix: string,
   family: IpFamily,
   { isOriginal = false, lookUp = isIn } = {},
 ): readonly Rule[] {
-  const protocol = registerAfterAddress(family);
-  const port = protocol + 1;
+  const protocolRegister = registerAfterAddress(family);
+  const portRegister = protocolRegister + 1;
   const key = isOriginal
-    ? [loadOriginal(family), loadMeta('l4proto', protocol), loadOriginal('port', port)]
-    : [loadAddress(family, 'destination'), loadMeta('l4proto', protocol), loadPort(port)];
+    ? [loadOriginal(family), loadMeta('l4proto', protocolRegister), loadOriginal('port', portRegister)]
+    : [loadAddress(family, 'destination'), loadMeta('l4proto', protocolRegister), loadPort(portRegister)];
   return [
     [...key, lookUp(`${setPrefix}ports`)],
-    [...key, mask(twoBytes(-blockSize), port), lookUp(`${setPrefix}blocks`)],
+    [...key, mask(twoBytes(-blockSize), portRegister), lookUp(`${setPrefix}blocks`)],
   ];
 }

@@ -5,8 +5,8 @@ import { RTM_DELADDR, RTM_NEWADDR } from './rtnetlink-uapi.ts';
 const keyOf = ({ ip, prefixLength }: IndexedAddress): string => `${ip}/${prefixLength}`;
 
 /**
- * The IPv4 addresses of a host, which follow its events, so that a new VIP needs no dump of all others. That does not
- * work for IPv6, where the event of a new address comes only some time after the acknowledgement.
+ * A cache of the host's IPv4 addresses, which netlink events keep current, so that a new VIP needs no dump of all
+ * others. That does not work for IPv6, where the event of a new address comes only some time after the acknowledgement.
  */
 export class AddressCache {
   /** Undefined while a dump is needed. */
@@ -20,7 +20,7 @@ export class AddressCache {
     const byLink = new Map<number, Map<string, IndexedAddress>>();
     for (const address of addresses) {
       const linkAddresses = byLink.get(address.linkIndex) ?? new Map<string, IndexedAddress>();
-      // A point-to-point link can have one address with several peers.
+      // A point-to-point link can have one address with several peers. The cache cannot hold that, so it stays empty.
       if (linkAddresses.has(keyOf(address))) return addresses;
       byLink.set(address.linkIndex, linkAddresses.set(keyOf(address), address));
     }
@@ -33,8 +33,8 @@ export class AddressCache {
    * it. Any other may reorder or promote the link's other addresses, and needs a dump.
    */
   note(event: MessageReader): void {
-    const isOfAddress = event.type === RTM_NEWADDR || event.type === RTM_DELADDR;
-    if (this.#byLink === undefined || !isOfAddress || event.u8(0) !== AF_INET) return;
+    const isAddressEvent = event.type === RTM_NEWADDR || event.type === RTM_DELADDR;
+    if (this.#byLink === undefined || !isAddressEvent || event.u8(0) !== AF_INET) return;
     const address = decodeAddressEvent(event);
     const linkAddresses = address && this.#byLink.get(address.linkIndex);
     if (linkAddresses === undefined || address?.isGlobalHost !== true) this.forget();

@@ -2,13 +2,13 @@ import { attempt, type IpFamily, type LvsError } from '#base';
 import { errno, NETLINK_ROUTE, NetlinkConnection, NLM_F_CREATE, NLM_F_EXCL, type Libc } from '#netlink';
 import { interceptMarks } from '../marks.ts';
 import type { PacketRules } from '../types.ts';
-import { listRules, sendRequests, type VrrpRelayHost } from './vrrp-relay-routes.ts';
+import { listRules, sendRequests, type RoutingHost } from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, ownRuleRequest, replaceRouteRequest } from './policy-codec.ts';
 import type { RoutingGuard } from './routing-guard.ts';
 import { RT_TABLE_MAIN } from './rtnetlink-uapi.ts';
-import { addBlockRequest, deleteBlockRequest, NETLINK_XFRM } from './xfrm-codec.ts';
+import { addXfrmBlockRequest, deleteXfrmBlockRequest, NETLINK_XFRM } from './xfrm-codec.ts';
 
-type Kernel = Pick<VrrpRelayHost, 'connection'>;
+type NetlinkAccess = Pick<RoutingHost, 'connection'>;
 
 /** The number of our routing table: "LX" in ASCII. */
 const table = 0x4c58;
@@ -27,11 +27,12 @@ const policyRules = [
  * and keeps them from the host's own sockets.
  *
  * IPVS leaves a packet to the host if it knows neither its service nor its connection, and no iptables chain that could
- * drop it comes later. An XFRM policy does (xfrm4_policy_check in tcp_v4_rcv). It also prevents the host's reset, so
- * connections survive a flush of IPVS.
+ * drop it comes later. So an XFRM policy blocks it (xfrm4_policy_check in tcp_v4_rcv). That also prevents the host's
+ * reset, so connections survive a flush of IPVS.
  */
 export class InterceptRoutes {
   readonly #libc: Libc;
+  /** Repeats the set-up after another program has deleted our routes or policy rules. */
   readonly #guard: Pick<RoutingGuard, 'keep'>;
   readonly #families = new Set<IpFamily>();
 
@@ -47,7 +48,7 @@ export class InterceptRoutes {
     });
   }
 
-  /** Removes what these rules do not need. Whatever stays matches no packet. */
+  /** Removes what these rules do not need. Errors are ignored, because a leftover route or policy matches no packet. */
   prune(rules: PacketRules): void {
     for (const family of this.#families) if (!familiesOf(rules).has(family)) this.#remove(family);
   }
@@ -62,7 +63,7 @@ export class InterceptRoutes {
       for (const knownFamily of this.#families) this.#create(knownFamily);
     });
     this.#use(NETLINK_XFRM, (kernel) =>
-      sendRequests(kernel, [addBlockRequest(family, marks)], [errno.EEXIST]),
+      sendRequests(kernel, [addXfrmBlockRequest(family, marks)], [errno.EEXIST]),
     );
     this.#use(NETLINK_ROUTE, (kernel) => {
       const route = replaceRouteRequest(family, { table, link: loopback, gateway: undefined });
@@ -82,12 +83,12 @@ export class InterceptRoutes {
         if (countRules(family, kernel) === 0) return;
         changeRules(family, 'RTM_DELRULE', kernel);
         sendRequests(kernel, [deleteRouteRequest(family, table)], [errno.ESRCH]);
-        this.#use(NETLINK_XFRM, (xfrm) => sendRequests(xfrm, [deleteBlockRequest(family, marks)]));
+        this.#use(NETLINK_XFRM, (xfrm) => sendRequests(xfrm, [deleteXfrmBlockRequest(family, marks)]));
       }),
     );
   }
 
-  #use(protocol: number, work: (kernel: Kernel) => void): void {
+  #use(protocol: number, work: (kernel: NetlinkAccess) => void): void {
     const connection = NetlinkConnection.open({ libc: this.#libc, protocol });
     try {
       work({ connection });
@@ -101,11 +102,11 @@ function familiesOf(rules: PacketRules | undefined): ReadonlySet<IpFamily> {
   return new Set(rules?.interceptions?.map(({ family }) => family));
 }
 
-function countRules(family: IpFamily, kernel: Kernel): number {
+function countRules(family: IpFamily, kernel: NetlinkAccess): number {
   return listRules(family, kernel).filter(({ mark }) => mark === marks.mark).length;
 }
 
-function changeRules(family: IpFamily, change: 'RTM_NEWRULE' | 'RTM_DELRULE', kernel: Kernel): void {
+function changeRules(family: IpFamily, change: 'RTM_NEWRULE' | 'RTM_DELRULE', kernel: NetlinkAccess): void {
   sendRequests(
     kernel,
     policyRules.map((rule) => ownRuleRequest(family, rule, change)),

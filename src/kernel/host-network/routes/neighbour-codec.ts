@@ -104,6 +104,7 @@ export const listRoutesRequest: RouteRequest = {
   encode: (writer) => writer.zeros(RTMSG_LENGTH),
 };
 
+/** Lists the routes that have our protocol number. The kernel applies this filter only on a strict socket. */
 export const listOwnRoutesRequest: RouteRequest = {
   ...listRoutesRequest,
   encode: (writer) => {

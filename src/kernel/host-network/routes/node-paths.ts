@@ -63,10 +63,10 @@ export function makeNodePaths(paths: NodePaths, host: NodePathHost): void {
     [nodePathDevices.out, undefined],
   ] as const) {
     const link = host.listLinks().find((candidate) => candidate.name === name);
-    const isRight =
+    const isAsDesired =
       link?.parentIndex === uplink.index &&
       (hardwareAddress === undefined || formatHardwareAddress(link.hardwareAddress) === hardwareAddress);
-    if (isRight) continue;
+    if (isAsDesired) continue;
     if (link !== undefined) request(deleteLinkRequest(link));
     request(addMacvlanRequest(name, uplink, hardwareAddress));
   }

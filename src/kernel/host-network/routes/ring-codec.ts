@@ -95,7 +95,10 @@ export function setRemoteRequest({ ip, hardwareAddress }: RingHop, link: Observe
   };
 }
 
-/** Without the lock, a tunnel lowers the MTU of a route to that of its own path (skb_tunnel_check_pmtu). IPv6 ignores the lock. */
+/**
+ * Gives a route a locked MTU. Without the lock, a tunnel lowers the MTU of a route to that of its own path
+ * (skb_tunnel_check_pmtu). IPv6 ignores the lock.
+ */
 export function withLockedMtu(route: RouteRequest, mtu: number): RouteRequest {
   return {
     ...route,

@@ -7,11 +7,11 @@ import { ringTunnel, type ObservedLink, type RingRoute } from '../types.ts';
 import { deleteNeighbourRequest, formatHardwareAddress } from './neighbour-codec.ts';
 import { addLinkAddressRequest, setNeighbourRequest, setRouteRequest } from './node-path-codec.ts';
 import {
-  keepFirstRules,
-  linkErrors,
+  keepRulesBeforeLocal,
+  linkDownErrors,
   removeAllRules,
   sendRequests,
-  type VrrpRelayHost,
+  type RoutingHost,
 } from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, replaceRouteRequest } from './policy-codec.ts';
 import { addVxlanRequest, deleteHostRouteRequest, setRemoteRequest, withLockedMtu } from './ring-codec.ts';
@@ -21,13 +21,14 @@ import { setReversePathFilterRequest } from './tunnel-codec.ts';
 /** The routing table for relayed packets: "LY" in ASCII. */
 const table = 0x4c59;
 const families = ['IPv4', 'IPv6'] as const;
+/** Returns the placeholder gateway, whose permanent neighbour entry has the hardware address of the next director. */
 const gatewayOf = (family: IpFamily): IpAddress => ringGateways[family] as IpAddress;
 /**
  * The address of the tunnel device. Even a loose reverse path filter drops all packets on a device without one
  * (__fib_validate_source).
  */
 const tunnelAddress = '169.254.76.90' as IpAddress;
-const looseFilter = 2;
+const looseRpFilter = 2;
 /**
  * Any packet fits into the tunnel, and the kernel fragments the outer one. An ICMP error would make each client lower
  * its path MTU.
@@ -43,18 +44,19 @@ export function tunnelHardwareAddress(director: IpAddress): string {
 
 /**
  * Directors form a ring, and relay the packets of routed VIPs that they do not know to the next director. This
- * reconciles the way there, for the packets that `ring-rules.ts` marks. Idempotent.
+ * reconciles the route to that director, for the packets that `ring-rules.ts` marks. If the directors are in several
+ * subnets, it leads through a VXLAN tunnel. Idempotent.
  * @param route undefined removes it
  * @throws LvsError LVS_KERNEL_REFUSED
  */
-export function keepRingRoutes(route: RingRoute | undefined, host: VrrpRelayHost): void {
+export function keepRingRoutes(route: RingRoute | undefined, host: RoutingHost): void {
   const tunnel = keepTunnel(route?.tunnelSource, host);
   if (route === undefined) return removeRoutes(host);
   const { next, devices, copies } = route;
   const link = tunnel ?? host.listLinks().find(({ name }) => name === route.device);
   const withTunnelMtu = (request: RouteRequest) =>
     tunnel === undefined ? request : withLockedMtu(request, tunnelMtu);
-  const inputs = tunnel === undefined ? devices : [...devices, tunnel.name];
+  const inputDevices = tunnel === undefined ? devices : [...devices, tunnel.name];
   if (tunnel !== undefined && next !== undefined) sendRequests(host, [setRemoteRequest(next, tunnel)]);
   for (const family of route.families) {
     const gateway = gatewayOf(family);
@@ -68,31 +70,31 @@ export function keepRingRoutes(route: RingRoute | undefined, host: VrrpRelayHost
           ...(copies.includes(family) ? [withTunnelMtu(setRouteRequest(gateway, link))] : []),
           withTunnelMtu(replaceRouteRequest(family, { table, link, gateway })),
         ],
-        linkErrors,
+        linkDownErrors,
       );
-    const desired = inputs.map((device) => ({ mark: ringMarks.onward, table, device }));
-    keepFirstRules(family, { tables: [table], desired }, host);
+    const desired = inputDevices.map((device) => ({ mark: ringMarks.onward, table, device }));
+    keepRulesBeforeLocal(family, { tables: [table], desired }, host);
   }
 }
 
-function keepTunnel(source: IpAddress | undefined, host: VrrpRelayHost): ObservedLink | undefined {
+function keepTunnel(source: IpAddress | undefined, host: RoutingHost): ObservedLink | undefined {
   const find = () =>
     host.listLinks().find(({ name, kind }) => name === ringTunnel.device && kind === 'vxlan');
   const old = find();
   const hardwareAddress = source && tunnelHardwareAddress(source);
-  const isRight = old !== undefined && formatHardwareAddress(old.hardwareAddress) === hardwareAddress;
-  if (old !== undefined && !isRight) sendRequests(host, [deleteLinkRequest(old)], [errno.ENODEV]);
+  const isAsDesired = old !== undefined && formatHardwareAddress(old.hardwareAddress) === hardwareAddress;
+  if (old !== undefined && !isAsDesired) sendRequests(host, [deleteLinkRequest(old)], [errno.ENODEV]);
   if (source === undefined || hardwareAddress === undefined) return undefined;
-  if (!isRight) sendRequests(host, [addVxlanRequest({ ip: source, hardwareAddress }, tunnelMtu)]);
+  if (!isAsDesired) sendRequests(host, [addVxlanRequest({ ip: source, hardwareAddress }, tunnelMtu)]);
   const link = find();
   if (link === undefined) return undefined;
   if (!link.isUp)
-    sendRequests(host, [setReversePathFilterRequest(link, looseFilter), setLinkUpRequest(link)]);
+    sendRequests(host, [setReversePathFilterRequest(link, looseRpFilter), setLinkUpRequest(link)]);
   sendRequests(host, [addLinkAddressRequest(tunnelAddress, link)]);
   return { ...link, isUp: true };
 }
 
-function removeRoutes(host: VrrpRelayHost): void {
+function removeRoutes(host: RoutingHost): void {
   if (!removeAllRules([table], host)) return;
   const links = host.listLinks();
   const requests = families

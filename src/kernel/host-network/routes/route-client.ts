@@ -74,6 +74,7 @@ export interface RouteClientOptions {
  * addresses, it adds and removes only ours, unless `removeAddresses` names others.
  */
 export class RouteClient {
+  /** Restores our routes, policy rules and neighbour entries after another program has deleted them. */
   readonly guard: RoutingGuard;
   readonly #connection: NetlinkConnection;
   readonly #monitor: NetlinkMonitor;
@@ -123,8 +124,9 @@ export class RouteClient {
         const device = names.get(linkIndex);
         // The link appeared between the two dumps. The monitor has reported it, so the next read sees both.
         if (device === undefined) return [];
-        // Our flags on `lvs0` count as the mark. ip(8) sets no IFA_PROTO when keepalived adds an address again, and
-        // clears it when it changes the lifetime of an IPv6 address.
+        // On `lvs0`, an address with the flags of our VIPs counts as ours even without our IFA_PROTO mark. ip(8) sets
+        // no IFA_PROTO when keepalived adds an address again, and clears it when it changes the lifetime of an IPv6
+        // address.
         const protocol = hasVipFlags && device === routedVipDevice ? vipAddressProtocol : mark;
         return { ip, prefixLength, family, protocol: hasMarks ? protocol : undefined, isTentative, device };
       },
@@ -250,11 +252,11 @@ export class RouteClient {
 
   /** Makes the kernel resolve these addresses again, by ARP or neighbour solicitation. Does not wait for replies. */
   resolveNeighbours(bindings: readonly VipBinding[]): void {
-    const known = this.#withLinks(bindings);
+    const vipLinks = this.#withLinks(bindings);
     // Delete old entries, so that only a fresh reply counts. If a request fails, there is no reply, and the VIP is
     // bound as if it were free.
-    this.#connection.batch(known.map(({ vip, link }) => deleteNeighbourRequest(vip, link)));
-    this.#connection.batch(known.map(({ vip, link }) => resolveNeighbourRequest(vip, link)));
+    this.#connection.batch(vipLinks.map(({ vip, link }) => deleteNeighbourRequest(vip, link)));
+    this.#connection.batch(vipLinks.map(({ vip, link }) => resolveNeighbourRequest(vip, link)));
   }
 
   deleteNeighbours(bindings: readonly VipBinding[]): void {
@@ -337,13 +339,14 @@ export class RouteClient {
       return true;
     } catch (error) {
       if (!isLvsError(error)) throw error;
-      // These mean no route, and one of the types unreachable, prohibit and blackhole.
+      // These errors mean that there is no route, or one of the type unreachable, prohibit or blackhole.
       return [errno.ENETUNREACH, errno.EHOSTUNREACH, errno.EACCES, errno.EINVAL].every(
         (code) => code !== error.errno,
       );
     }
   }
 
+  /** A *node path* is the way on which directors reach the pods of one director past its IPVS; see node-paths.ts. */
   listNodePaths(): NodePaths | undefined {
     return readNodePaths(this.#nodePathHost);
   }
@@ -356,6 +359,7 @@ export class RouteClient {
     removeNodePaths(this.#nodePathHost);
   }
 
+  /** Sets up the route to the next director, for the relayed packets of routed VIPs. Undefined removes it. */
   keepRingRoutes(route: RingRoute | undefined): void {
     const make = () =>
       keepRingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
@@ -377,7 +381,10 @@ export class RouteClient {
     make();
   }
 
-  /** @returns what was missing */
+  /**
+   * Sets up the devices on which this node receives tunnelled (TUN) packets.
+   * @returns what was missing
+   */
   keepTunnelEnds(readSysctls: ReadSysctls): readonly string[] {
     return keepTunnelEnds({ ...this.#tunnelHost, readSysctls });
   }
@@ -403,8 +410,8 @@ export class RouteClient {
   }
 
   /**
-   * Removes a VIP from `lvs0` before it is bound on `lo`, and vice versa. FRR does not notice that an address leaves
-   * `lvs0` if it is on two devices for a moment.
+   * Removes a VIP from `lvs0` before it is bound on `lo`, where withdrawn VIPs are kept, and vice versa. FRR does not
+   * notice that an address leaves `lvs0` if it is on two devices for a moment.
    */
   #leaveOtherDevice(
     bindings: readonly VipBinding[],

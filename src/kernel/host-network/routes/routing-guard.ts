@@ -46,12 +46,17 @@ import {
 export interface RoutingLosses {
   readonly addresses: readonly IpAddress[];
   /**
-   * Whether some of our routing was deleted. It is only `Possible` after an event of a link or address, because IPv4
-   * routes leave with their link or its last address, without an event of their own.
+   * Whether some of our routing was deleted. It is `Likely` after the deletion of a policy rule, or of a route or
+   * neighbour entry of ours. It is `Possible` after lost events or an event of a link or address, because IPv4 routes
+   * leave with their link or its last address, without an event of their own.
    */
   readonly routing: 'None' | 'Possible' | 'Likely';
 }
 
+/**
+ * What a piece of routing is for: relaying packets between directors with VRRP (`relay`) or for routed VIPs (`ring`),
+ * local routes for VIPs, transparent caches (`interception`), or reaching the pods of directors (`nodePaths`).
+ */
 type Purpose = 'relay' | 'ring' | 'localRoutes' | 'interception' | 'nodePaths';
 
 const groups = [
@@ -70,7 +75,7 @@ const datagramsPerPoll = 1000;
 export class RoutingGuard {
   readonly #libc: Libc;
   readonly #connection: Pick<NetlinkConnection, 'dump'>;
-  readonly #makers = new Map<Purpose, () => unknown>();
+  readonly #setUpCalls = new Map<Purpose, () => unknown>();
   #monitor: NetlinkMonitor | undefined;
 
   constructor(libc: Libc, connection: Pick<NetlinkConnection, 'dump'>) {
@@ -80,11 +85,11 @@ export class RoutingGuard {
 
   /**
    * Registers the call that sets up the routing of one purpose.
-   * @param make is idempotent; undefined ends the repairs
+   * @param make must be idempotent. Undefined ends the repairs.
    */
   keep(purpose: Purpose, make: (() => unknown) | undefined): void {
-    if (make === undefined) this.#makers.delete(purpose);
-    else this.#makers.set(purpose, make);
+    if (make === undefined) this.#setUpCalls.delete(purpose);
+    else this.#setUpCalls.set(purpose, make);
   }
 
   /** The first call starts listening. Later ones cost one system call while nothing changes. */
@@ -108,11 +113,11 @@ export class RoutingGuard {
 
   /** @returns the names of what was missing @throws LvsError if the kernel cannot be read */
   restore(): readonly string[] {
-    if (this.#makers.size === 0) return [];
+    if (this.#setUpCalls.size === 0) return [];
     const before = new Set(this.#list());
     // A failure is ignored. An interface that is down takes no route, and when it comes up, its event starts the next
     // repair.
-    for (const make of this.#makers.values()) unlessRejected(make);
+    for (const make of this.#setUpCalls.values()) unlessRejected(make);
     return this.#list().filter((name) => !before.has(name));
   }
 
@@ -136,7 +141,7 @@ export class RoutingGuard {
 
   /**
    * This runs whenever a pod starts, and a router has many routes. So the kernel filters them, which it does only for a
-   * strict socket.
+   * socket with strict checking (NETLINK_GET_STRICT_CHK).
    */
   #listOwnRoutes(): readonly string[] {
     const strict = NetlinkConnection.open({ libc: this.#libc, protocol: NETLINK_ROUTE, isStrict: true });

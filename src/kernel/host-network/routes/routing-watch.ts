@@ -17,8 +17,8 @@ export interface RoutingWatch {
 }
 
 /**
- * Watches the host's addresses and routes. While nothing changes, each query costs one system call. @throws LvsError
- * LVS_NETLINK_SOCKET
+ * Watches the host's addresses and routes. While nothing changes, each query costs one system call.
+ * @throws LvsError LVS_NETLINK_SOCKET
  */
 export function openRoutingWatch(): RoutingWatch {
   const libc = loadLibc();

@@ -78,13 +78,13 @@ export const listLinksRequest: RouteRequest = {
 };
 
 export function listAddressesRequest(family: IpFamily): RouteRequest {
-  const number = family === 'IPv4' ? AF_INET : AF_INET6;
+  const familyNumber = family === 'IPv4' ? AF_INET : AF_INET6;
   return {
     operation: 'RTM_GETADDR',
     subject: 'all addresses',
     type: RTM_GETADDR,
     encode: (writer) =>
-      writeAddressHeader(writer, { family: number, prefixLength: 0, flags: 0, linkIndex: 0 }),
+      writeAddressHeader(writer, { family: familyNumber, prefixLength: 0, flags: 0, linkIndex: 0 }),
   };
 }
 

@@ -25,8 +25,8 @@ const modules = { IPv4: 'ipip', IPv6: 'ip6_tunnel' } as const;
  * one, it drops them all.
  */
 const ownAddress = '169.254.76.87' as IpAddress;
-const filterPath = `net/ipv4/conf/${tunnelDevices.IPv4}/rp_filter`;
-const filterDefaultPath = 'net/ipv4/conf/default/rp_filter';
+const rpFilterPath = `net/ipv4/conf/${tunnelDevices.IPv4}/rp_filter`;
+const defaultRpFilterPath = 'net/ipv4/conf/default/rp_filter';
 
 export interface TunnelHost {
   readonly connection: Pick<NetlinkConnection, 'batch'>;
@@ -37,7 +37,7 @@ export interface TunnelHost {
 
 /** Whether `rp_filter` is in loose mode. It is polled, because no kernel event reports a change. */
 export function isRpFilterLoose({ readSysctls }: Pick<TunnelHost, 'readSysctls'>): boolean {
-  return readSysctls([filterPath]).get(filterPath) === '2';
+  return readSysctls([rpFilterPath]).get(rpFilterPath) === '2';
 }
 
 /**
@@ -76,7 +76,7 @@ export function keepTunnelEnds(host: TunnelHost): readonly string[] {
         requests.push(setReversePathFilterRequest(link, 2));
       }
     }
-    change(host, requests);
+    sendChanges(host, requests);
   }
   return missing;
 }
@@ -87,14 +87,14 @@ export function keepTunnelEnds(host: TunnelHost): readonly string[] {
  */
 export function removeTunnelEnds(host: TunnelHost): void {
   const links = host.listLinks();
-  const defaultRpFilter = Number(host.readSysctls([filterDefaultPath]).get(filterDefaultPath) ?? 0);
+  const defaultRpFilter = Number(host.readSysctls([defaultRpFilterPath]).get(defaultRpFilterPath) ?? 0);
   for (const name of Object.values(tunnelDevices)) {
     const link = links.find((candidate) => candidate.name === name);
     if (link === undefined) continue;
     const addresses = host.listAddresses([link]).filter(({ ip }) => !ip.startsWith('fe80:'));
     const isOwn = addresses.some(({ ip }) => ip === ownAddress);
     const isShared = addresses.some(({ ip }) => ip !== ownAddress);
-    change(host, [
+    sendChanges(host, [
       ...(isOwn ? [deleteVipRequest(ownAddress, link)] : []),
       ...(name === tunnelDevices.IPv4 ? [setReversePathFilterRequest(link, defaultRpFilter)] : []),
       ...(isShared ? [] : [setLinkDownRequest(link)]),
@@ -103,10 +103,10 @@ export function removeTunnelEnds(host: TunnelHost): void {
 }
 
 /** Sends the requests, and ignores errors that mean that another program has already made the change. */
-function change({ connection }: TunnelHost, requests: readonly RouteRequest[]): void {
-  const harmless: readonly unknown[] = [errno.EEXIST, errno.EADDRNOTAVAIL, errno.ENODEV];
+function sendChanges({ connection }: TunnelHost, requests: readonly RouteRequest[]): void {
+  const harmlessErrors: readonly unknown[] = [errno.EEXIST, errno.EADDRNOTAVAIL, errno.ENODEV];
   const error = connection
     .batch(requests)
-    .find((result) => result !== undefined && !harmless.includes(result.errno));
+    .find((result) => result !== undefined && !harmlessErrors.includes(result.errno));
   if (error !== undefined) throw error;
 }

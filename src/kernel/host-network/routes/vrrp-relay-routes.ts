@@ -41,11 +41,11 @@ const legacyNextDirector = '169.254.76.87' as IpAddress;
  * These errors mean that the interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is
  * added later.
  */
-export const linkErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
+export const linkDownErrors = [errno.ENETDOWN, errno.ENODEV, errno.EACCES];
 
 const families = ['IPv4', 'IPv6'] as const;
 
-export interface VrrpRelayHost {
+export interface RoutingHost {
   readonly connection: Pick<NetlinkConnection, 'batch' | 'dump'>;
   readonly listLinks: () => readonly ObservedLink[];
 }
@@ -55,7 +55,7 @@ export interface VrrpRelayHost {
  * @param route undefined removes them
  * @throws LvsError LVS_KERNEL_REFUSED if the kernel has no policy routing
  */
-export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: VrrpRelayHost): void {
+export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: RoutingHost): void {
   const links = host.listLinks();
   const device = links.find(({ name }) => name === route?.device);
   const loopback = links.find(({ isLoopback }) => isLoopback);
@@ -76,9 +76,10 @@ export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: Vrr
               replaceRouteRequest(family, { table: tables.onward, link: device, gateway: next }),
             ]),
       ],
-      linkErrors,
+      linkDownErrors,
     );
-    // Without an onward route, the VRRP master receives the packet itself and resets the connection.
+    // Without an onward route, the VRRP master receives the packet itself and resets the connection. `keepsNext` keeps
+    // the old route while the other directors have not had time to reply.
     if (route.next === undefined && route.keepsNext !== true)
       sendRequests(host, [deleteRouteRequest(family, tables.onward)], [errno.ESRCH]);
     keepRules(family, route, host);
@@ -86,7 +87,7 @@ export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: Vrr
 }
 
 /** Removes the policy rules that lead to these tables. @returns whether there were any */
-export function removeAllRules(ownTables: readonly number[], host: VrrpRelayHost): boolean {
+export function removeAllRules(ownTables: readonly number[], host: RoutingHost): boolean {
   const isOwnRule = ({ table }: PolicyRule): boolean => ownTables.includes(table);
   try {
     return families
@@ -99,7 +100,7 @@ export function removeAllRules(ownTables: readonly number[], host: VrrpRelayHost
   }
 }
 
-function removeEverything(host: VrrpRelayHost): void {
+function removeEverything(host: RoutingHost): void {
   if (!removeAllRules(Object.values(tables), host)) return;
   const linksByIndex = new Map(host.listLinks().map((link) => [link.index, link]));
   const neighbourRequests = host.connection
@@ -116,21 +117,27 @@ function removeEverything(host: VrrpRelayHost): void {
   sendRequests(host, [...routes, ...neighbourRequests], [errno.ESRCH, errno.ENOENT, errno.ENODEV]);
 }
 
-function keepRules(family: IpFamily, route: VrrpRelayRoute, host: VrrpRelayHost): void {
+function keepRules(family: IpFamily, route: VrrpRelayRoute, host: RoutingHost): void {
+  // The iptables rules may still set the legacy marks of version 0.1.0.
   const marks = route.hasLegacyMarks === true ? [vrrpRelayMarks, legacyVrrpRelayMarks] : [vrrpRelayMarks];
-  const relaying = inputDevices(route).flatMap((device) =>
+  const relayRules = inputDevices(route).flatMap((device) =>
     marks.flatMap(({ onward, here }) => [
       { mark: onward, table: tables.onward, device },
       { mark: here, table: tables.here, device },
     ]),
   );
-  // The kernel routes the host's own packets as if they came from `lo`.
+  // `ownClientMark` routes a client on this host to the local IPVS without the VIP. The kernel routes the host's own
+  // packets as if they came from `lo`.
   const ownClientRules =
     route.hasOwnClients === true ? [{ mark: ownClientMark, table: tables.here, device: 'lo' }] : [];
-  keepFirstRules(family, { tables: Object.values(tables), desired: [...relaying, ...ownClientRules] }, host);
+  keepRulesBeforeLocal(
+    family,
+    { tables: Object.values(tables), desired: [...relayRules, ...ownClientRules] },
+    host,
+  );
 }
 
-interface FirstRules {
+interface DesiredPolicyRules {
   /** Other rules that lead to these tables are removed. */
   readonly tables: readonly number[];
   readonly desired: readonly Omit<PolicyRule, 'priority'>[];
@@ -142,34 +149,34 @@ interface FirstRules {
  * rule that is needed is never removed and added again, because our iptables rules would reset a connection whose
  * packet arrived at that moment.
  */
-export function keepFirstRules(
+export function keepRulesBeforeLocal(
   family: IpFamily,
-  { tables: ownTables, desired }: FirstRules,
-  host: VrrpRelayHost,
+  { tables: ownTables, desired }: DesiredPolicyRules,
+  host: RoutingHost,
 ): void {
   const rules = listRules(family, host);
-  const found = desired.map(({ mark, table, device }) =>
+  const foundIndexes = desired.map(({ mark, table, device }) =>
     rules.findIndex((rule) => rule.mark === mark && rule.table === table && rule.device === device),
   );
-  const missing = desired.filter((_, index) => found[index] === -1);
+  const missing = desired.filter((_, index) => foundIndexes[index] === -1);
   sendRequests(
     host,
     missing.map((rule) => ownRuleRequest(family, rule, 'RTM_NEWRULE')),
   );
   const firstLocal = rules.findIndex(({ table }) => table === RT_TABLE_LOCAL);
-  const isBehindLocalRule = missing.length > 0 || found.some((index) => index > firstLocal);
+  const isBehindLocalRule = missing.length > 0 || foundIndexes.some((index) => index > firstLocal);
   // Move the local rule behind ours by adding a copy. The deletion removes the first match, so one always exists.
   if (isBehindLocalRule && rules[firstLocal]?.priority === 0)
     sendRequests(host, [localRuleRequest(family, 'RTM_NEWRULE'), localRuleRequest(family, 'RTM_DELRULE')]);
   removeRules(
     family,
-    rules.filter((rule, index) => ownTables.includes(rule.table) && !found.includes(index)),
+    rules.filter((rule, index) => ownTables.includes(rule.table) && !foundIndexes.includes(index)),
     host,
   );
 }
 
 /** @returns whether there were any */
-function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: VrrpRelayHost): boolean {
+function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: RoutingHost): boolean {
   sendRequests(
     host,
     rules.map((rule) => ownRuleRequest(family, rule, 'RTM_DELRULE')),
@@ -180,19 +187,19 @@ function removeRules(family: IpFamily, rules: readonly PolicyRule[], host: VrrpR
 
 export function listRules(
   family: IpFamily,
-  { connection }: Pick<VrrpRelayHost, 'connection'>,
+  { connection }: Pick<RoutingHost, 'connection'>,
 ): readonly PolicyRule[] {
   return connection.dump(listRulesRequest(family), decodeRule);
 }
 
-/** @param harmless errors that mean there is nothing to do */
+/** @param harmlessErrors errors that mean there is nothing to do */
 export function sendRequests(
-  { connection }: Pick<VrrpRelayHost, 'connection'>,
+  { connection }: Pick<RoutingHost, 'connection'>,
   requests: readonly RouteRequest[],
-  harmless: number[] = [],
+  harmlessErrors: number[] = [],
 ): void {
   const error = connection
     .batch(requests)
-    .find((result) => result !== undefined && !harmless.includes(result.errno ?? 0));
+    .find((result) => result !== undefined && !harmlessErrors.includes(result.errno ?? 0));
   if (error !== undefined) throw error;
 }

@@ -17,7 +17,7 @@ interface Marks {
   readonly mask: number;
 }
 
-export function addBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
+export function addXfrmBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
   return {
     operation: 'XFRM_MSG_NEWPOLICY',
     subject: `input policy of ${family}`,
@@ -34,7 +34,7 @@ export function addBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
   };
 }
 
-export function deleteBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
+export function deleteXfrmBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
   return {
     operation: 'XFRM_MSG_DELPOLICY',
     subject: `input policy of ${family}`,

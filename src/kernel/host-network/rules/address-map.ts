@@ -11,7 +11,10 @@ export interface AddressNode<Value> {
   readonly digits: string;
   /** The number of addresses below. */
   readonly size: number;
-  /** The number of levels on the longest path down to a node with at most `fanOut` addresses. */
+  /**
+   * The number of levels on the longest path down to a node with at most `fanOut` addresses. dispatch-tree.ts uses it
+   * to limit the nesting of chains.
+   */
   readonly height: number;
   /** In address order. A leaf has none, and any other node at least two. */
   readonly children: readonly AddressNode<Value>[];
@@ -36,7 +39,7 @@ export function prefixOf({ address, digits }: AddressNode<unknown>): Cidr {
   return { address: maskAddress(address, prefixLength), prefixLength };
 }
 
-/** The child below which these digits would be. */
+/** Returns the child under which an address with these digits belongs, if there is such a child. */
 export function childTowards<Value>(node: AddressNode<Value>, digits: string): AddressMap<Value> {
   const at = node.digits.length;
   return node.children.find((child) => child.digits[at] === digits[at]);
@@ -93,7 +96,7 @@ function joinNodes<Value>(
   };
 }
 
-/** Lists the leaves in address order, without those that `except` shares. */
+/** Lists the leaves in address order. Subtrees that the map shares with `except` are skipped. */
 export function listLeaves<Value>(
   map: AddressMap<Value>,
   except?: AddressMap<Value>,

@@ -11,8 +11,21 @@ import { clipToSpans, relayedPorts, subtractSpans } from './port-spans.ts';
 import type { HostChainName, PacketRules, PortSpan, VipClaim } from '../types.ts';
 
 /**
- * The fields of `PacketRules` that are lists with an address in each item, so that they can be split by address.
- * `PacketRules` in ../types.ts explains each field.
+ * The fields of `PacketRules` (../types.ts) that are lists with an address in each item, so that they can be split by
+ * address. Their names are fixed, because a state file stores them. The less obvious ones are:
+ *
+ * - `remotePorts`: ports that another director serves on the address of its node.
+ * - `mixed`: SNAT ports that are not relayed, because they also have DR or TUN servers, or are on a node's address.
+ * - `sourceVips`: VIPs that are themselves the SNAT address.
+ * - `sharedVips`: addresses that other programs of the host use too.
+ * - `openVips`: VIPs that leave their unclaimed ports to the host.
+ * - `acceptedFirst`: ports whose clients bypass kube-proxy's firewall.
+ * - `servedHere`: SNAT ports for which this host is also a real server.
+ * - `routed`: the relayed ports of VIPs that BGP announces.
+ * - `answers`: the ports of NAT servers whose replies FORWARD must accept.
+ * - `refusals`: the ports of NAT servers whose resets for a SYN go to NFQUEUE.
+ * - `tracked`: ports with NAT servers, which conntrack must track.
+ * - `direct`: ports with only DR and TUN servers.
  */
 export const addressListNames = [
   'vips',
@@ -43,7 +56,7 @@ export type HostWideRules = Omit<PacketRules, AddressListName>;
 
 const none = [] as const;
 
-function fillLists(listOf: (name: AddressListName) => readonly unknown[]): AddressRules {
+function makeAddressRules(listOf: (name: AddressListName) => readonly unknown[]): AddressRules {
   const rules: Partial<Record<AddressListName, readonly unknown[]>> = {};
   for (const name of addressListNames) {
     const list = listOf(name);
@@ -52,10 +65,10 @@ function fillLists(listOf: (name: AddressListName) => readonly unknown[]): Addre
   return rules as AddressRules;
 }
 
-export const noAddressRules = fillLists(() => none);
+export const noAddressRules = makeAddressRules(() => none);
 
 export function joinAddressRules(parts: readonly Partial<AddressRules>[]): AddressRules {
-  return fillLists((name) => parts.flatMap<unknown>((part) => part[name] ?? none));
+  return makeAddressRules((name) => parts.flatMap<unknown>((part) => part[name] ?? none));
 }
 
 export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddress, AddressRules> {
@@ -70,7 +83,7 @@ export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddr
   }
   // The lists are copied, because an array that has grown by `push` keeps unused memory.
   return new Map(
-    [...split].map(([address, lists]) => [address, fillLists((name) => lists[name]?.slice() ?? none)]),
+    [...split].map(([address, lists]) => [address, makeAddressRules((name) => lists[name]?.slice() ?? none)]),
   );
 }
 
@@ -80,7 +93,7 @@ export function splitByAddress(rules: Partial<AddressRules>): ReadonlyMap<IpAddr
  */
 export type AddressTrait =
   | AddressListName
-  /** Packets for the VIP may skip conntrack (NOTRACK), and so foreign DNAT; see `canBypassConntrack`. */
+  /** Packets for the VIP may skip conntrack (NOTRACK), and so the DNAT of other programs; see `canBypassConntrack`. */
   | 'evading'
   /** A service of the VIP is selected by a firewall mark. */
   | 'marked'
@@ -89,17 +102,18 @@ export type AddressTrait =
   /** A service of the VIP has source ranges. */
   | 'restricted'
   /**
-   * The VIP has ports with only DR and TUN servers. Or it may skip conntrack, and has no services or some that need no
-   * tracking.
+   * Some of the VIP's service traffic need not be tracked by conntrack. Either the VIP has ports with only DR and TUN
+   * servers, or it may skip conntrack and has no services, or a service without NAT servers.
    */
   | 'untracked'
   | PortSpan['protocol']
   /** The VIP may have DR or TUN servers. Health checks reach those through the VIP, with a firewall mark. */
   | 'probed'
+  /** The VIP has a TCP port without SNAT, whatever the forwarding method of its servers is. */
   | 'tcpWithoutSourceNat'
   /**
-   * A TCP port without SNAT may have NAT servers. `tracked` lists the ports with NAT servers only on a host with
-   * foreign DNAT rules, so the trait is exact only there.
+   * The VIP has a TCP port without SNAT that may have NAT servers. `tracked` lists the ports with NAT servers only on a
+   * host where other programs have DNAT rules, so the trait is exact only on such a host.
    */
   | 'plainNat';
 
@@ -154,7 +168,8 @@ interface PortInterval<T> {
 /**
  * Returns the rules sorted, without overlap, and with adjacent ports merged if they are treated alike. Where claims
  * overlap, a client is admitted if any of them admits it, and a mark wins over none (the lowest of several). Every
- * claimed VIP is added to `vips`.
+ * claimed VIP is added to `vips`. Lists that no rule needs are emptied. That depends on `acceptIn`, the built-in chains
+ * in which rules of other programs (foreign rules) deny or redirect packets.
  * @returns undefined if the address needs no rules
  */
 export function normalizeAddressRules(
@@ -180,7 +195,7 @@ export function normalizeAddressRules(
   const tracked = bypassesConntrack ? spansOf(rules.tracked) : none;
   const kubeProxyBypassPorts = hasForeignRules('INPUT') ? clipToSpans(claims, rules.acceptedFirst) : none;
   const clamps = rules.mssClamps.map(({ port, endPort, mss }) => ({ port, endPort, value: mss }));
-  const normal: AddressRules = {
+  const normalized: AddressRules = {
     vips,
     claims,
     sharedVips,
@@ -212,8 +227,8 @@ export function normalizeAddressRules(
     answers: hasForeignRules('FORWARD') ? replyPortsOf(rules.answers) : none,
     refusals: replyPortsOf(rules.refusals),
   };
-  return addressListNames.some((name) => normal[name].length > 0)
-    ? fillLists((name) => normal[name])
+  return addressListNames.some((name) => normalized[name].length > 0)
+    ? makeAddressRules((name) => normalized[name])
     : undefined;
 }
 
@@ -296,17 +311,17 @@ function mergeIntervals<V>(
   if (intervals.length < 2) return intervals;
   const sorted = intervals.toSorted((a, b) => a.port - b.port || a.endPort - b.endPort);
   const pieces: PortInterval<V>[] = [];
-  let cluster: PortInterval<V>[] = [];
-  let clusterEnd = -1;
+  let group: PortInterval<V>[] = [];
+  let groupEnd = -1;
   for (const interval of sorted) {
-    if (interval.port > clusterEnd) {
-      pieces.push(...cutCluster(cluster, merge));
-      cluster = [];
+    if (interval.port > groupEnd) {
+      pieces.push(...cutOverlappingGroup(group, merge));
+      group = [];
     }
-    cluster.push(interval);
-    clusterEnd = Math.max(clusterEnd, interval.endPort);
+    group.push(interval);
+    groupEnd = Math.max(groupEnd, interval.endPort);
   }
-  pieces.push(...cutCluster(cluster, merge));
+  pieces.push(...cutOverlappingGroup(group, merge));
 
   const joined: PortInterval<V>[] = [];
   for (const piece of pieces) {
@@ -320,20 +335,20 @@ function mergeIntervals<V>(
   return joined;
 }
 
-/** Cuts a cluster into pieces without overlap. Its intervals cover every port from the first to the last. */
-function cutCluster<V>(
-  cluster: readonly PortInterval<V>[],
+/** Cuts a group of overlapping intervals into pieces without overlap. The group has no gap between its ports. */
+function cutOverlappingGroup<V>(
+  group: readonly PortInterval<V>[],
   merge: (a: V, b: V) => V,
 ): readonly PortInterval<V>[] {
-  if (cluster.length <= 1) return cluster;
-  const starts = [...new Set(cluster.flatMap(({ port, endPort }) => [port, endPort + 1]))].toSorted(
+  if (group.length <= 1) return group;
+  const starts = [...new Set(group.flatMap(({ port, endPort }) => [port, endPort + 1]))].toSorted(
     (a, b) => a - b,
   );
   const pieces: PortInterval<V>[] = [];
   for (const [index, port] of starts.entries()) {
     const next = starts[index + 1];
     if (next === undefined) break;
-    const values = cluster
+    const values = group
       .filter((item) => item.port <= port && port <= item.endPort)
       .map((item) => item.value);
     const [first, ...others] = values;

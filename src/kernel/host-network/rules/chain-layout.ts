@@ -20,7 +20,7 @@ import { addressTrees, renderFixedChains } from './rule-tables.ts';
 
 /**
  * Renders all our iptables chains of one family. A table that needs no rules is absent.
- * @param queuesResets whether the rules send TCP resets to the NFQUEUE that a `ResetQueue` reads
+ * @param queuesResets whether the rules send TCP resets to NFQUEUE, where the director can drop the harmful ones
  */
 export function renderRuleTables(rules: PacketRules, family: IpFamily, queuesResets = false): RuleTables {
   const layout = new ChainLayout(family);
@@ -31,12 +31,15 @@ export function renderRuleTables(rules: PacketRules, family: IpFamily, queuesRes
 /**
  * The desired iptables chains of one family. They are kept between reconciles, so that an update renders only the
  * addresses that have changed, and a comparison reads only the chains that may differ from the kernel's.
+ *
+ * An *address tree* is a tree of chains that leads a packet to the rules of its address (dispatch-tree.ts). The chains
+ * below its root are its *branches*. The roots, the jumps and all chains outside the trees are called *fixed*.
  */
 export class ChainLayout {
   readonly #family: IpFamily;
   #index = indexRules(emptyPacketRules);
   #settings: RenderSettings | undefined;
-  /** For each kind of per-address rules, such as those of LVS-GUARD, the rendered rules by address. */
+  /** For each address tree, the rendered rules by address. */
   readonly #trees = new Map<AddressDispatch, RulesByAddress>();
   readonly #tables = {
     filter: new TableLayout(),
@@ -60,6 +63,8 @@ export class ChainLayout {
   update(rules: PacketRules, queuesResets: boolean): void {
     const family = this.#family;
     const index = indexRules(rules);
+    // `acceptIn` lists the built-in chains in which rules of other programs (foreign rules) deny or redirect packets.
+    // With `leavesFirewall`, we do not open the host's firewall for our traffic.
     const { acceptIn = [], passing: vrrpRelay, leavesFirewall } = index.host;
     const hasForeignRules = {
       PREROUTING: acceptIn.includes(`${family} PREROUTING`),
@@ -112,12 +117,12 @@ export class ChainLayout {
     for (const dispatch of addressTrees) {
       const before = this.#trees.get(dispatch);
       let tree = before;
-      let last: readonly string[] | undefined;
+      let lastLeaf: readonly string[] | undefined;
       for (const { address, rules } of edits) {
         const leaf = rules && dispatch.renderAddress(rules, settings);
         // Most neighbours have equal rules, and sharing them saves memory.
-        if (!isSameList(leaf, last)) last = leaf;
-        if (!isSameList(last, valueAt(before, address))) tree = withValue(tree, address, last);
+        if (!isSameList(leaf, lastLeaf)) lastLeaf = leaf;
+        if (!isSameList(lastLeaf, valueAt(before, address))) tree = withValue(tree, address, lastLeaf);
       }
       this.#trees.set(dispatch, tree);
       this.#tables[dispatch.table].replaceBranches(
@@ -128,12 +133,12 @@ export class ChainLayout {
   }
 
   #makeFamilyRules(settings: RenderSettings): FamilyRules {
-    const { host, normal } = this.#index;
+    const { host, normal: normalizedRules } = this.#index;
     return {
       ...settings,
       host,
       anyAddressHas: (trait) => this.#index.traits.has(`${settings.family} ${trait}`),
-      usesConntrack: isConntrackInUse(normal, settings.family),
+      usesConntrack: isConntrackInUse(normalizedRules, settings.family),
       isTreeInUse: (dispatch) => this.#trees.get(dispatch) !== undefined,
       renderTreeRoot: (dispatch, jumps, preamble = []) => {
         const tree = this.#trees.get(dispatch);
@@ -157,8 +162,8 @@ class TableLayout {
   /** The chains below the roots of the address trees, whose number grows with the services; see dispatch-tree.ts. */
   readonly #branches = new Map<string, readonly string[]>();
   /**
-   * The jumps to kube-proxy's firewall at the last comparison. Some of our chains call that firewall, so they depend on
-   * them.
+   * The jumps to kube-proxy's firewall at the last comparison. Some of our chains call that firewall, so all branches
+   * are compared again when these jumps change.
    */
   #proxyJumps: RuleTable['kubeProxyJumps'];
 

@@ -25,16 +25,19 @@ export interface Jump {
   readonly rule: string;
   /** Places the jump after foreign rules, but before a deny-all rule. @default false: it comes first */
   readonly isLast?: true;
-  /** Set only on jumps that were read: it is on the wrong side of a foreign rule, and so counts as missing. */
+  /**
+   * Set only on a jump that was read from the kernel. It stands on the wrong side of a foreign rule, and so counts as
+   * missing.
+   */
   readonly isHidden?: true;
   /**
-   * Set only on jumps that were read. This jump is in its place, but the additional jumps that foreign rules make
-   * necessary (extra-jumps.ts) are not.
+   * Set only on a jump that was read from the kernel. The jump itself is in its place, but the additional jumps that
+   * foreign rules make necessary (extra-jumps.ts) are missing or misplaced.
    */
   readonly isBypassed?: true;
   /**
-   * Set only on jumps that were read. kube-proxy's firewall precedes this jump, which must therefore move as soon as a
-   * Service has to bypass that firewall.
+   * Set only on a jump that was read from the kernel. kube-proxy's firewall precedes this jump, which must therefore
+   * move as soon as a Service has to bypass that firewall.
    */
   readonly isBehindProxy?: true;
 }
@@ -49,8 +52,8 @@ export interface RuleTable {
    */
   readonly finalDenyPositions?: ReadonlyMap<string, number>;
   /**
-   * By built-in chain, the position of our first jump, if the chain begins with the rules of network policies. Before
-   * those rules, our jumps would accept what they deny.
+   * By built-in chain, the position at which our first jump belongs, if the chain begins with the rules of Kubernetes
+   * network policies. Placed before those rules, our jumps would accept what they deny.
    */
   readonly firstJumpPositions?: ReadonlyMap<string, number>;
   /** The rules of INPUT that jump to kube-proxy's firewall, if there are any. */
@@ -58,7 +61,7 @@ export interface RuleTable {
   readonly extraJumpPlaces?: ExtraJumpPlaces | undefined;
   /** The foreign rules of INPUT, if they deny any clients. */
   readonly firewall?: Firewall;
-  /** Whether a pod network can accept packets before LVS-GUARD. */
+  /** Whether the rules of a pod network, such as Calico, can accept packets before LVS-GUARD. */
   readonly isBehindPodNetwork?: true;
 }
 
@@ -74,7 +77,8 @@ export interface ExtraJumpPlaces {
   /**
    * The places where our traffic is accepted before a catch-all, which is a foreign rule that denies whatever earlier
    * rules have left. `root` is the built-in chain that leads there, and `scope` has the catch-all's matches of
-   * interface and protocol. For the `withheld` destinations, the firewall still chooses the clients.
+   * interface and protocol. We do not accept the `withheld` addresses and ports there, because the firewall admits only
+   * some clients to them.
    */
   readonly openings: readonly {
     readonly root: string;
@@ -98,7 +102,7 @@ export interface AddressDispatch {
   readonly by: 'destination' | 'source' | 'originalDestination';
   /** Set if the addresses of the tree stand for networks of this length, instead of single hosts. */
   readonly prefixLengths?: Readonly<Record<IpFamily, number>>;
-  /** Whether a few addresses have their rules in the root chain itself. */
+  /** Whether the rules of each address stand in the root chain itself, as long as the tree has few addresses. */
   readonly isInline?: true;
   /** Renders the rules of one address. Undefined keeps it out of the tree. */
   renderAddress(rules: AddressRules, settings: RenderSettings): readonly string[] | undefined;
@@ -114,10 +118,14 @@ export interface RenderSettings {
    * them (`PacketRules.acceptIn`).
    */
   readonly hasForeignRules: Readonly<Record<HostChainName, boolean>>;
-  /** Whether we accept our traffic past the host's firewall. It is false if the firewall's owner admits it. */
+  /**
+   * Whether we accept our traffic past the host's firewall. It is false if the administrator opens the firewall
+   * instead.
+   */
   readonly opensFirewall: boolean;
-  /** Whether the rules send TCP resets to the NFQUEUE that a `ResetQueue` reads. */
+  /** Whether the rules send TCP resets to NFQUEUE, where the director can drop the harmful ones. */
   readonly queuesResets: boolean;
+  /** Whether directors relay the packets of unknown connections to each other after a VRRP failover. */
   readonly hasVrrpRelay: boolean;
 }
 
@@ -126,7 +134,7 @@ export interface RenderSettings {
  */
 export interface FamilyRules extends RenderSettings {
   readonly host: HostWideRules;
-  /** Whether any address has the trait. */
+  /** Whether any address has the trait, such as a TCP port or SNAT. */
   readonly anyAddressHas: (trait: AddressTrait) => boolean;
   /** Whether conntrack is on already. Otherwise no rule may have a conntrack match, which would turn it on. */
   readonly usesConntrack: boolean;
@@ -163,8 +171,11 @@ export function nameChain(root: string, subject: string): string {
 
 export const digestPattern = new RegExp(`-\\d{${digestLength}}$`);
 
-/** With more directors than this, the rules that list them get a chain that the packets of clients do not enter. */
-export const inlineDirectorsMax = fanOut;
+/**
+ * If there are more directors than this, the rules that list them move to a chain of their own, so that the packets of
+ * clients do not have to pass them.
+ */
+export const maxInlineDirectors = fanOut;
 
 export type PortRange = Pick<PortSpan, 'port' | 'endPort'>;
 
@@ -195,7 +206,7 @@ export function rejectTarget(family: IpFamily, isTcp: boolean): string {
 }
 
 /** Rejects packets for the ports with source ranges. It follows the rules that admit those ranges. */
-export function rejectRestricted(claims: readonly VipClaim[], family: IpFamily): readonly string[] {
+export function rejectRestrictedPorts(claims: readonly VipClaim[], family: IpFamily): readonly string[] {
   return matchPorts(claims.filter(({ sourceRanges }) => sourceRanges.length > 0)).map(
     (match) => `${match} ${rejectTarget(family, match.startsWith('-p tcp'))}`,
   );
@@ -228,15 +239,15 @@ export function renderPortRules(
 /** Formats ports as lists such as `80,443,8000:8100`, each as long as one multiport match allows. */
 export function portLists(ranges: readonly PortRange[]): string[] {
   const lists: string[][] = [];
-  let free = 0;
+  let freeSlots = 0;
   for (const { port, endPort } of ranges) {
     const slots = port === endPort ? 1 : 2;
-    if (slots > free) {
+    if (slots > freeSlots) {
       lists.push([]);
-      free = multiportSlots;
+      freeSlots = multiportSlots;
     }
     lists.at(-1)?.push(port === endPort ? `${port}` : `${port}:${endPort}`);
-    free -= slots;
+    freeSlots -= slots;
   }
   return lists.map((list) => list.join(','));
 }

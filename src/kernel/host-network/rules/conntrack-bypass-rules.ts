@@ -15,8 +15,9 @@ import { matchTcpRange, unclaimedPorts } from './source-nat-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Matches the ports that conntrack must keep tracking: those with NAT real servers, and the TCP ports without a service
- * on which FTP data connections arrive, or the replies to connections that have the VIP as their SNAT address.
+ * Matches the ports that conntrack must keep tracking. These are the ports with NAT real servers (`tracked`). They also
+ * include the TCP ports without a service if FTP data connections arrive there (`ftp`), or the replies to connections
+ * that have the VIP as their SNAT address (`sourceVips`).
  */
 function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): readonly string[] {
   const unclaimed = sourceVips.length + ftp.length > 0 ? unclaimedPorts(claims) : [];
@@ -26,28 +27,30 @@ function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): reado
 const isTcpWithoutSyn = '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN';
 
 /**
- * Lets all TCP packets but SYNs skip `untrackedTree`, and so stay tracked. It is used while all services need
- * conntrack. The tree then only hides the unclaimed ports of a VIP, and no connection opens there without a SYN.
+ * Lets all TCP packets but SYNs skip the NOTRACK rules of `untrackedTree`, and so stay tracked. It is used while all
+ * services need conntrack. Those rules then only exempt the unclaimed ports of a VIP, and no connection opens there
+ * without a SYN.
  */
 export const trackNonSynRule = `${isTcpWithoutSyn} -j RETURN`;
 /**
- * Keeps foreign DNAT from the packets that `trackNonSynRule` leaves tracked, because conntrack may take such a packet
- * for a new connection.
+ * Keeps the DNAT rules of other programs (foreign DNAT) from the packets that `trackNonSynRule` leaves tracked, because
+ * conntrack may take such a packet for a new connection.
  */
 export const acceptNonSynRule = `${isTcpWithoutSyn} -m addrtype --dst-type LOCAL -j ACCEPT`;
 
 /**
- * Exempts packets for VIPs from conntrack, so that the nat table never sees them. Otherwise kube-proxy and Docker would
- * translate some before IPVS: packets for a port that they publish on all addresses of the host, and packets for a VIP
- * in the status of a Service.
+ * A tree of chains, with a branch for each VIP, that exempts packets for VIPs from conntrack, so that the nat table
+ * never sees them. Otherwise kube-proxy and Docker would translate some before IPVS: packets for a port that they
+ * publish on all addresses of the host, and packets for a VIP in the status of a Service.
  *
  * - Requests to NAT real servers stay tracked, because only conntrack recognises their replies
  *   (`net.ipv4.vs.conntrack`). See `dnatBypassTree`.
- * - Requests to DR and TUN servers stay tracked as far as a firewall needs it. See direct-rules.ts.
+ * - Requests to DR and TUN servers (`direct`) stay tracked as far as a firewall needs it. See direct-rules.ts.
+ * - On a VIP that leaves its unclaimed ports to the host (`openVips`), only the claimed ports are exempt.
  * - A director that does not currently have the VIP leaves the packet to kube-proxy and Docker.
  * - Packets from a director's own pods are left to them too. They arrive on no uplink, and are served correctly.
- * - A health check through a VIP is recognised in OUTPUT by its service mark, which its socket sets. Other clients on
- *   the director have no mark there yet.
+ * - A health check through a VIP is recognised in OUTPUT by the firewall mark of its service, which its socket sets.
+ *   Other clients on the director have no mark there yet.
  */
 export const untrackedTree: AddressDispatch = {
   table: 'raw',
@@ -80,8 +83,8 @@ export function renderUntracked({
     anyAddressHas('untracked') ? [] : [trackNonSynRule],
   );
   if (untracked === undefined || !hasForeignRules.PREROUTING) return untracked;
-  // All ports have SNAT, so no health check goes through a VIP. The chain stays, empty, because a restarted director
-  // learns from it that these rules were written to bypass foreign DNAT.
+  // No health check goes through a VIP (`probed`) if all ports have SNAT. The chain for health checks stays, empty,
+  // because a restarted director learns from it that these rules were written to bypass foreign DNAT.
   if (anyAddressHas('sourceNat') && !anyAddressHas('probed'))
     return mergeTables(untracked, { chains: new Map([[iptablesChains.probes.name, []]]), jumps: [] });
   return mergeTables(untracked, {
@@ -116,7 +119,8 @@ export function renderDnatBypass({
   return renderTreeRoot(
     dnatBypassTree,
     uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${dnatBypassTree.root}` })),
-    // On a backup director, kube-proxy would translate a connection that it is to relay.
+    // A backup director must accept the packets that it is to relay to the next director, or kube-proxy would translate
+    // them. That can happen only if a Service has `ipMode: VIP`, as those in `proxyBypassTree` do.
     isTreeInUse(vrrpRelayTree) && isTreeInUse(proxyBypassTree) ? [acceptRelayedRule] : [],
   );
 }

@@ -18,7 +18,10 @@ export const directChain = iptablesChains.directTracking.name;
 /** A conntrack zone of its own for SYNs. The number is "LV" in ASCII. */
 const synZone = 0x4c56;
 
-/** The rules by which packets get the state NEW: none of them, those that open a connection, or all. */
+/**
+ * The rules for each mode of tracking. The mode says which packets get the conntrack state NEW: none, those that open a
+ * connection (`Openings`), or all that the client sends (`Requests`).
+ */
 const rulesByTracking: Readonly<Record<DirectTracking, readonly string[]>> = {
   None: ['-j CT --notrack'],
   Openings: ['-p tcp -m tcp ! --tcp-flags SYN,ACK SYN -j CT --notrack'],
@@ -31,7 +34,8 @@ export function renderDirectPortRules(ports: readonly PortSpan[]): readonly stri
   return matchPorts(ports)
     .map((match) => `${match} -m addrtype --dst-type LOCAL`)
     .flatMap((match) => [
-      // This rule is not in the shared chain, so that only a host with an SCTP service needs the module xt_sctp.
+      // This rule stands here and not in `directChain`, so that only a host with an SCTP service needs the module
+      // xt_sctp.
       ...(match.startsWith('-p sctp') ? [`${match} -m sctp ! --chunk-types any INIT -j CT --notrack`] : []),
       `${match} -g ${directChain}`,
     ]);
@@ -43,7 +47,8 @@ export function renderDirectTracking(
   if (tracking === undefined) return {};
   return {
     raw: { chains: new Map([[directChain, rulesByTracking[tracking]]]), jumps: [] },
-    // The host's MASQUERADE rules would catch a tracked DR packet, which is the only kind that leaves for a local address.
+    // Tracked DR packets are accepted, because the host's MASQUERADE rules would catch them. They are the only packets
+    // that leave the host with a local address (the VIP) as their destination.
     nat: {
       chains: new Map([[directChain, ['-j ACCEPT']]]),
       jumps: [

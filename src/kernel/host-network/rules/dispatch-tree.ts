@@ -38,24 +38,29 @@ type Branch = NonNullable<RulesByAddress>;
 
 /**
  * nf_tables rejects a path of more than 15 chains, with goto too (NFT_JUMP_STACK_SIZE). Up to nine are needed for the
- * root, the chains of an address and its ports, and the chains before and after a tree. If a tree is deeper than the
- * rest allows, its root chain lists the entries of the upper levels itself.
+ * root, the chains of an address and its ports, and the chains before and after a tree. That leaves six levels of
+ * branches. If a tree is deeper, its upper levels get no chains, and the root chain has their rules instead.
  */
-const branchLevelsMax = 6;
+const maxBranchLevels = 6;
 
 /**
  * The largest block that one rule serves. Each edit compares all addresses of the neighbouring blocks, so larger blocks
  * would cost more than they save.
  */
-const blockSizeMax = fanOut ** 2;
+const maxBlockSize = fanOut ** 2;
 
-const options = { destination: '-d', source: '-s', originalDestination: '-m conntrack --ctorigdst' } as const;
+const matchOptions = {
+  destination: '-d',
+  source: '-s',
+  originalDestination: '-m conntrack --ctorigdst',
+} as const;
 
 function matchPrefix({ by }: AddressDispatch, cidr: Cidr): string {
   const omitsLength = by === 'originalDestination' && cidr.prefixLength === ipBits(ipFamily(cidr.address));
-  return `${options[by]} ${omitsLength ? cidr.address : formatCidr(cidr)}`;
+  return `${matchOptions[by]} ${omitsLength ? cidr.address : formatCidr(cidr)}`;
 }
 
+/** Returns the prefix length of one leaf: that of a single host, unless the tree's addresses stand for networks. */
 function leafLength({ prefixLengths }: AddressDispatch, address: IpAddress): number {
   return prefixLengths?.[ipFamily(address)] ?? ipBits(ipFamily(address));
 }
@@ -87,14 +92,14 @@ export function renderBranches(
  */
 function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
   if (node.size <= fanOut) return listLeaves(node);
-  return node.children.flatMap((child) => (child.height < branchLevelsMax ? child : listEntries(child)));
+  return node.children.flatMap((child) => (child.height < maxBranchLevels ? child : listEntries(child)));
 }
 
 /** Whether the node has every address of its prefix, all with equal rules, so that one rule can serve them. */
 function isBlock(node: Branch): boolean {
   return (
     node.children.length === fanOut &&
-    node.size <= blockSizeMax &&
+    node.size <= maxBlockSize &&
     node.size === countAddresses(prefixOf(node)) &&
     listLeaves(node).every(({ value }) => isSameList(value, node.value))
   );
@@ -140,10 +145,10 @@ export function readRulesByAddress(
   dispatch: AddressDispatch,
   chains: Chains | undefined,
 ): { readonly leaves: ReadonlyMap<IpAddress, readonly string[]>; readonly hasBlocks: boolean } {
-  const entry = new RegExp(`^${options[dispatch.by]} ([^/ ]+)(?:/(\\d+))? (.*)`);
-  const goto = new RegExp(`-g (${dispatch.root}-\\d+)$`);
+  const entryPattern = new RegExp(`^${matchOptions[dispatch.by]} ([^/ ]+)(?:/(\\d+))? (.*)`);
+  const gotoPattern = new RegExp(`-g (${dispatch.root}-\\d+)$`);
   const follow = (rule: string, seen: Set<string>): readonly string[] => {
-    const target = goto.exec(rule)?.[1];
+    const target = gotoPattern.exec(rule)?.[1];
     if (target === undefined) return [rule];
     if (seen.has(target)) return [];
     seen.add(target);
@@ -154,15 +159,16 @@ export function readRulesByAddress(
   let hasBlocks = false;
   for (const branch of branches) {
     for (const rule of chains?.get(branch) ?? []) {
-      const [, text = '', length, rest = ''] = entry.exec(rule) ?? [];
+      const [, text = '', length, rest = ''] = entryPattern.exec(rule) ?? [];
       const address = tryParseIpAddress(text);
       if (address === undefined) continue;
       const isLeaf = length === undefined || Number(length) === leafLength(dispatch, address);
       const size = isLeaf ? 1 : countAddresses({ address, prefixLength: Number(length) });
-      const target = goto.exec(rest)?.[1] ?? branch;
+      const target = gotoPattern.exec(rest)?.[1] ?? branch;
+      // A rule for a prefix either leads to a further branch, or serves a block of addresses that are treated alike.
       if (
         !isLeaf &&
-        (size > blockSizeMax || target === branch || entry.test(chains?.get(target)?.[0] ?? ''))
+        (size > maxBlockSize || target === branch || entryPattern.test(chains?.get(target)?.[0] ?? ''))
       ) {
         branches.add(target);
         continue;

@@ -1,13 +1,14 @@
 /**
- * Additional jumps into our chains, each of which stands directly before the foreign rule that makes it necessary. Our
- * usual jump cannot move there, because all its packets would then skip the firewall's bans in between.
+ * Additional jumps into our chains, each of which stands directly before the rule of another program (a *foreign* rule)
+ * that makes it necessary. Our usual jump cannot move there, because all its packets would then skip the firewall's
+ * specific denials (bans) in between.
  *
  * - A foreign rule that accepts packets before LVS-GUARD would disable that chain, which rejects unclaimed ports and
  *   enforces source ranges. Two jumps before the rule take the packets that LVS-GUARD may reject.
  * - A *catch-all* is a foreign rule that denies whatever earlier rules have left. Our jumps that accept traffic at the
- *   end of a chain (`isLast`) are repeated before it, for its packets. If the firewall chooses the clients of some
- *   ports, the way to our accepting chain LVS-OPEN leads through a *gate*: a chain that returns those ports to the
- *   firewall.
+ *   end of a chain (`isLast`) are repeated before it, for the packets that it matches. Such a place is an *opening*.
+ * - If the firewall admits only some clients to a port, that port is *withheld* from the opening. The way to our
+ *   accepting chain LVS-OPEN then leads through a *gate*: a chain that returns those ports to the firewall.
  */
 import { formatCidr, isEqualJson } from '#base';
 import { listNetworks, type Destinations } from '../firewall/destinations.ts';
@@ -27,7 +28,11 @@ export function isExtraJump(rule: string): boolean {
   return /^(?:! )?-p tcp .*-j LVS-GUARD$/.test(rule) || rule.includes(`${catchAllComment} -j LVS-`);
 }
 
-/** Whether a jump belongs after the foreign rules. The target decides, because jumps that were read lack `isLast`. */
+/**
+ * Whether a jump belongs after the foreign rules, as those to our accepting chains do: for clients (OPEN), for replies
+ * to the host (REPLY), and for messages from and to other directors (PEERS, TELL). The target decides, because jumps
+ * that were read from the kernel lack `isLast`.
+ */
 export const isLastJump = (rule: string): boolean => /-j LVS-(?:OPEN|REPLY|PEERS|TELL)$/.test(rule);
 
 type ExtraJumps = ExtraJumpPlaces['present'];
@@ -54,14 +59,18 @@ function renderExtraJumps(
   for (const { root, chain, position, scope, withheld } of openings)
     for (const { rule } of usualJumps.filter((jump) => jump.chain === root && isLastJump(jump.rule))) {
       // FORWARD may jump to the same foreign chain, so only packets for this host are accepted there.
-      const local = chain !== root && /OPEN|REPLY/.test(rule) ? '-m addrtype --dst-type LOCAL ' : '';
+      const localMatch = chain !== root && /OPEN|REPLY/.test(rule) ? '-m addrtype --dst-type LOCAL ' : '';
       const jump = rule === openJump && withheld.length > 0 ? enterGate(withheld) : rule;
-      jumps.push({ chain, position, rule: scope + local + jump.replace('-j ', `${catchAllComment} -j `) });
+      jumps.push({
+        chain,
+        position,
+        rule: scope + localMatch + jump.replace('-j ', `${catchAllComment} -j `),
+      });
     }
   return { jumps: [...new Map(jumps.map((jump) => [formatInsertion(jump), jump])).values()], gates };
 }
 
-/** @param withheld the destinations whose clients the firewall chooses */
+/** @param withheld the addresses and ports to which the firewall admits only some clients */
 function renderGate(withheld: Destinations): readonly string[] {
   const spans = withheld.flatMap(({ addresses, protocol, ports: [port, endPort] }) =>
     (listNetworks(addresses)?.map((network) => `-d ${formatCidr(network)} `) ?? ['']).map((match) => ({

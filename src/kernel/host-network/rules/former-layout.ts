@@ -12,13 +12,14 @@ import { iptablesChains } from '../own-chains.ts';
 
 /**
  * Maps a current rule, as "CHAIN RULE", to the rules that version 0.6.0 had in its place. An empty list means that the
- * rule is newer. For a chain in an address tree, CHAIN is the tree's root.
+ * rule is newer. Where a chain has numbered sub-chains for its addresses, CHAIN stands for all of them.
  */
 const formerRules: ReadonlyMap<string, readonly string[]> = new Map([
   [`${iptablesChains.conntrackBypass.name} ${trackNonSynRule}`, []],
   [`${iptablesChains.dnatBypass.name} ${acceptNonSynRule}`, []],
   [`${iptablesChains.relay.name} ${serveSynRule}`, []],
   [
+    // One rule now matches both marks of the VRRP relay: `onward` (for the next director) and `lost` (known to none).
     `${iptablesChains.guard.name} ${resetLostRule}`,
     [vrrpRelayMarks.onward, vrrpRelayMarks.lost].map((mark) =>
       resetLostRule.replace(/0x\S+/, formatMark(mark)),

@@ -10,8 +10,8 @@ import { iptablesChains } from '../own-chains.ts';
 export const admitRelatedRule = '-p tcp -m conntrack --ctstate RELATED -j RETURN';
 
 /**
- * Gives control connections conntrack's FTP helper. Without it, `ip_vs_ftp`
- * cannot register the data connections as related (nf_conntrack_expect.c).
+ * Assigns conntrack's FTP helper to control connections, in chains that branch by VIP (dispatch-tree.ts). Without the
+ * helper, `ip_vs_ftp` cannot register the data connections as related (nf_conntrack_expect.c).
  */
 export const ftpTree: AddressDispatch = {
   table: 'raw',

@@ -17,8 +17,8 @@ import { iptablesChains } from '../own-chains.ts';
 
 const root = iptablesChains.intercept.name;
 const rejectChain = iptablesChains.interceptReject.name;
-const anyMark = `${formatMark(interceptMarks.first)}/${formatMark(interceptMarks.mask)}`;
-const everywhere = { IPv4: parseCidr('0.0.0.0/0'), IPv6: parseCidr('::/0') };
+const anyInterceptMark = `${formatMark(interceptMarks.first)}/${formatMark(interceptMarks.mask)}`;
+const allAddresses = { IPv4: parseCidr('0.0.0.0/0'), IPv6: parseCidr('::/0') };
 
 function chainsOf(mark: number): Record<'sources' | 'destinations' | 'verdict', string> {
   const stem = `LVS-ENTER-${mark - interceptMarks.first + 1}`;
@@ -26,15 +26,15 @@ function chainsOf(mark: number): Record<'sources' | 'destinations' | 'verdict', 
 }
 
 export function renderInterceptions(
-  all: readonly Interception[] | undefined,
+  allInterceptions: readonly Interception[] | undefined,
   family: IpFamily,
 ): Partial<Record<TableName, RuleTable>> {
-  const interceptions = all?.filter((interception) => interception.family === family) ?? [];
+  const interceptions = allInterceptions?.filter((interception) => interception.family === family) ?? [];
   if (interceptions.length === 0) return {};
   const entries = interceptions.flatMap(({ ports, mark }) =>
     matchPorts(ports).map((match) => `${match} -j ${chainsOf(mark).sources}`),
   );
-  const accept = (chain: string) => ({ chain, rule: `-m mark --mark ${anyMark} -j ${root}` });
+  const accept = (chain: string) => ({ chain, rule: `-m mark --mark ${anyInterceptMark} -j ${root}` });
   const unreachable = `${family === 'IPv4' ? 'icmp' : 'icmp6'}-port-unreachable`;
   const mangle = {
     chains: new Map([[root, entries], ...interceptions.flatMap(renderChains)]),
@@ -48,9 +48,11 @@ export function renderInterceptions(
       [rejectChain, ['-p tcp -j REJECT --reject-with tcp-reset', `-j REJECT --reject-with ${unreachable}`]],
     ]),
     jumps: [
-      // The host's rules in these chains are not written for routed traffic.
+      // Intercepted packets pass INPUT and OUTPUT on their way through IPVS. They are accepted, because the host's
+      // rules in these chains are not written for routed traffic.
       ...['INPUT', 'OUTPUT'].map(accept),
-      // IPVS cannot reject: its ICMP error would come from the destination, which this host does not have.
+      // Clients are rejected here while no cache is up. IPVS cannot do that: its ICMP error would come from the
+      // destination, which this host does not have.
       { chain: 'FORWARD', rule: `-m mark --mark ${formatMark(refusedMark)} -j ${rejectChain}` },
     ],
   };
@@ -99,7 +101,7 @@ function renderVerdict({
     `-m addrtype --dst-type ${family === 'IPv4' ? 'LOCAL,BROADCAST' : 'LOCAL'} -j RETURN`,
     // A connection that began as a routed one stays routed. With the action `Route`, this rule also keeps conntrack on
     // until a cache is up again.
-    `-m conntrack --ctstatus CONFIRMED --ctdir ORIGINAL -m connmark ! --mark ${anyMark} -j RETURN`,
+    `-m conntrack --ctstatus CONFIRMED --ctdir ORIGINAL -m connmark ! --mark ${anyInterceptMark} -j RETURN`,
   ];
   const markForIpvs = [`-j CONNMARK ${set(mark)}`, `-j MARK ${set(mark)}`, '-j ACCEPT'];
   switch (action) {
@@ -130,7 +132,7 @@ export function readInterceptions(mangle: RuleTable | undefined, family: IpFamil
   const selected = (chain: string, target: string): readonly Cidr[] =>
     rulesOf(chain)
       .filter((rule) => rule.endsWith(`-j ${target}`))
-      .map((rule) => tryParseCidr(rule.split(' ')[1] ?? '') ?? everywhere[family]);
+      .map((rule) => tryParseCidr(rule.split(' ')[1] ?? '') ?? allAddresses[family]);
   const entries = Map.groupBy(
     rulesOf(root),
     (rule) => interceptMarks.first + Number(/-(\d+)1$/.exec(rule)?.[1]) - 1,

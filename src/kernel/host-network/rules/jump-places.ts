@@ -1,10 +1,12 @@
 /**
  * Finds where our jumps belong among the rules of other programs (foreign rules) in the table `filter`. The jump to
  * LVS-GUARD, which rejects unwanted clients, must precede every foreign ACCEPT. The jump to LVS-OPEN, which accepts the
- * others, must follow the firewall's bans, and precede its catch-alls: the rules that deny whatever is left.
+ * others, must follow the firewall's specific denials (bans), and precede its catch-alls: the rules that deny whatever
+ * is left. An *opening* is a place before a catch-all where our accepting jumps are repeated. Its `withheld` addresses
+ * and ports are not accepted there, because the firewall admits only some clients to them.
  */
 import { readFirewall, type Firewall } from '../firewall/catch-alls.ts';
-import { isMovable, type RuleStep } from '../firewall/clauses.ts';
+import { isIgnoredForPlacement, type RuleStep } from '../firewall/clauses.ts';
 import { isDenial, type ForeignRule } from '../firewall/foreign-rule.ts';
 import {
   listReachableRules,
@@ -26,6 +28,7 @@ interface JumpPlaces extends Pick<ExtraJumpPlaces, 'earlyAcceptPosition' | 'open
   readonly finalDenyPositions: ReadonlyMap<string, number>;
   /** Our jumps in INPUT that are on the wrong side of a foreign rule. */
   readonly misplaced: readonly string[];
+  /** Whether a rule of a pod network, such as Calico, can accept packets before LVS-GUARD. */
   readonly isBehindPodNetwork: boolean;
 }
 
@@ -47,7 +50,8 @@ export function findJumpPlaces(filter: ForeignTable): JumpPlaces {
     const [finalDeny] = firewall.finalDeny?.path ?? [];
     if (finalDeny === undefined) continue;
     finalDenyPositions.set(root, positionOf(finalDeny));
-    // A final DROP or REJECT that was inserted before our last jumps gets copies of them, like any other catch-all.
+    // Our accepting jumps stand at the end of INPUT. If an unconditional DROP or REJECT was inserted before them, they
+    // are repeated before it, as for any other catch-all.
     if (
       root === 'INPUT' &&
       withoutExtraJumps(rulesOf(filter, root).slice(finalDeny.index)).some(({ text }) => isLastJump(text))
@@ -78,12 +82,15 @@ export function findJumpPlaces(filter: ForeignTable): JumpPlaces {
 
 /**
  * Lists our jumps in INPUT that must move. Clients must meet every foreign denial before LVS-OPEN accepts them, and
- * kube-proxy's firewall only afterwards.
+ * kube-proxy's firewall only afterwards. If that firewall comes earlier, the jump to our chain that bypasses it is
+ * listed, because rewriting that jump moves kube-proxy's jumps to the end.
  */
 function listMisplaced(filter: ForeignTable, { reachable, finalDeny }: Firewall): readonly string[] {
   const rules = rulesOf(filter, 'INPUT');
   const openIndex = rules.findIndex(({ text }) => text === openJump);
-  const skipped = rules.slice(openIndex + 1, finalDeny?.path[0]?.index).filter((rule) => !isMovable(rule));
+  const skipped = rules
+    .slice(openIndex + 1, finalDeny?.path[0]?.index)
+    .filter((rule) => !isIgnoredForPlacement(rule));
   const skipsDenial =
     listReachableRules(skipped, filter).some(isDenial) ||
     reachable.some(
@@ -101,9 +108,9 @@ function listMisplaced(filter: ForeignTable, { reachable, finalDeny }: Firewall)
  * Returns the position of our first jump in each chain that begins with the network policies of Calico or kube-router.
  */
 export function findFirstJumpPositions(filter: ForeignTable): ReadonlyMap<string, number> {
-  const starts = ['FORWARD', 'OUTPUT'].map((chain) => {
-    const pinned = withoutExtraJumps(rulesOf(filter, chain)).map(staysFirst);
-    return [chain, [...pinned, false].indexOf(false) + 1] as const;
+  const firstPositions = ['FORWARD', 'OUTPUT'].map((chain) => {
+    const isPinnedByIndex = withoutExtraJumps(rulesOf(filter, chain)).map(staysFirst);
+    return [chain, [...isPinnedByIndex, false].indexOf(false) + 1] as const;
   });
-  return new Map(starts.filter(([, position]) => position > 1));
+  return new Map(firstPositions.filter(([, position]) => position > 1));
 }

@@ -4,7 +4,8 @@ import { isNotRelayed } from './vrrp-relay-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Pairs of a text in the rules of version 0.1.0 and its current form. The order matters, because the first pattern
+ * Pairs of a text in the rules of version 0.1.0 and its current form. Most differ in their packet marks, such as those
+ * that relay a packet `onward`, serve it `here`, or reset it as `lost`. The order matters, because the first pattern
  * contains a mark that a later pair replaces.
  */
 const replacements: readonly (readonly [string, string])[] = [

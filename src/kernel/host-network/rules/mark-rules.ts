@@ -10,9 +10,10 @@ import { hasRingRelayMark, ringTree } from './ring-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Sets the firewall mark of the services that IPVS selects by a mark. It sets the whole mark, because IPVS compares all
- * 32 bits (ip_vs_service_find). Marked packets are accepted at once, because the host's rules for policy routing over
- * several uplinks would set another mark.
+ * Sets the firewall mark of the services that IPVS selects by a mark, in a *tree* of chains that branches by VIP. It
+ * sets the whole mark, because IPVS compares all 32 bits (ip_vs_service_find). Marked packets are accepted at once,
+ * because the host's rules for policy routing over several uplinks would set another mark. A service that has run since
+ * version 0.1.0 still has a legacy mark.
  */
 export const markTree: AddressDispatch = {
   table: 'mangle',
@@ -44,7 +45,8 @@ export function renderMarks(
   return renderTreeRoot(
     markTree,
     chains.map((chain) => ({ chain, rule: `-j ${markTree.root}` })),
-    // A packet of a routed VIP that is being relayed to the next director must keep its relay mark.
+    // Directors relay the packets of routed VIPs to each other in a ring (`ringTree`). A packet on its way to the next
+    // director must keep its relay mark.
     isTreeInUse(ringTree) ? [`${hasRingRelayMark} -j RETURN`] : [],
   );
 }

@@ -10,7 +10,7 @@
  */
 import { mapRules, mapTables, nameChain, type RuleTable, type RuleTables } from './chain-parts.ts';
 
-const noOption = '! --tcp-option 255 ';
+const noReservedOption = '! --tcp-option 255 ';
 /**
  * Finds the `tcp` match to extend. It skips the rule that drops SYNs from the tunnel between directors, because an
  * attacker could get past that rule by adding option 255.
@@ -18,11 +18,16 @@ const noOption = '! --tcp-option 255 ';
 const tcpMatch = /-m tcp (?!--tcp-flags SYN SYN -j DROP)(?:--[sd]port \S+ )*/;
 /** The chains that test a mark again. They reuse a name that earlier releases know, so that a rollback removes them. */
 const recheckPattern = /LVS-JUDGE-\d{9}$/;
-/** Like the built-in chains, these see packets that are for no VIP. */
+/**
+ * Like the built-in chains, these chains of ours also see packets that are for no VIP. So a rule in them that lost its
+ * `mark` match would catch the host's other traffic.
+ */
 const entryChains: ReadonlySet<string> = new Set(['LVS-GUARD', 'LVS-ANSWER', 'LVS-KEEP', 'LVS-OWN']);
 
 export function toPortableRule(rule: string): string {
-  return rule.replace(tcpMatch, `$&${noOption}`).replace(/-m udp (--[sd]port) /, '-m udp -m multiport $1s ');
+  return rule
+    .replace(tcpMatch, `$&${noReservedOption}`)
+    .replace(/-m udp (--[sd]port) /, '-m udp -m multiport $1s ');
 }
 
 export function toPortableTable(table: RuleTable): RuleTable {
@@ -46,7 +51,7 @@ export function toPlainTables(tables: RuleTables): RuleTables {
       const target = table.chains.get(recheckPattern.exec(rule)?.[0] ?? '')?.at(-1);
       if (target !== undefined)
         return rule.slice(0, rule.indexOf('-j ')) + target.slice(target.indexOf('-j '));
-      return rule.replace(noOption, '').replace(/-m udp -m multiport (--[sd]port)s /, '-m udp $1 ');
+      return rule.replace(noReservedOption, '').replace(/-m udp -m multiport (--[sd]port)s /, '-m udp $1 ');
     });
   });
 }

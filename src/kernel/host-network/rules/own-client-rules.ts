@@ -11,17 +11,17 @@ import { clipToSpans } from './port-spans.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Rules for clients that run on a director itself. This one gives such a client a source port above the kernel's
- * ephemeral range.
+ * Rules for clients that run on a director itself. Each *tree* below is a set of chains that leads a packet to the
+ * rules of its VIP. This first rule gives such a client a source port above the kernel's ephemeral range.
  */
 const moveSourcePort = '-m addrtype --src-type LOCAL -j MASQUERADE --to-ports 61000-65535';
 const mark = formatMark(ownClientMark);
 
 /**
- * Lets programs on a backup director reach a real server on the same host through a VIP. IPVS keeps the route of a
- * packet that it sends to a local address (__ip_vs_get_out_rt), and without the VIP that route leads out of the uplink.
- * The mark routes the packet to this host instead. If IPVS chooses another server, the packet passes OUTPUT again, and
- * loses the mark.
+ * Lets programs on a backup director reach a real server on the same host through a VIP, on the ports in `servedHere`.
+ * IPVS keeps the route of a packet that it sends to a local address (__ip_vs_get_out_rt), and without the VIP that
+ * route leads out of the uplink. The mark routes the packet to this host instead. If IPVS chooses another server, the
+ * packet passes OUTPUT again, and loses the mark.
  */
 export const ownClientTree: AddressDispatch = {
   table: 'mangle',
@@ -46,9 +46,9 @@ export function renderOwnClients({ renderTreeRoot }: FamilyRules): RuleTable | u
 }
 
 /**
- * For this host's clients of a service that another director serves on its node's address. That director synchronises
- * its IPVS connections to this host, where the copy of a connection would take the packets of the local client. So the
- * connection gets a source port on the wire that no local socket has.
+ * Changes the source port of this host's clients of a service that another director serves on its node's address
+ * (`remotePorts`). That director synchronises its IPVS connections to this host, where the copy of a connection would
+ * take the packets of the local client. So the connection gets a source port on the wire that no local socket has.
  */
 export const remoteClientTree: AddressDispatch = {
   table: 'nat',
@@ -60,8 +60,8 @@ export const remoteClientTree: AddressDispatch = {
 
 /**
  * Applies source ranges to the host's own clients, which never pass LVS-GUARD, the chain that applies them in INPUT.
- * kube-proxy's firewall does not recognise their packets either, because IPVS has already translated them.
- * `acceptedFirst` lists the ports of the Services concerned.
+ * kube-proxy's firewall does not recognise their packets either, because IPVS has already translated them. This
+ * concerns the ports of Services whose clients bypass that firewall (`acceptedFirst`).
  */
 export const ownRangeTree: AddressDispatch = {
   table: 'filter',

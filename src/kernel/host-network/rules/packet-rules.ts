@@ -28,6 +28,7 @@ import {
 
 export const emptyPacketRules: PacketRules = { vips: [], claims: [], sourceNat: [], mssClamps: [] };
 
+/** A *trait* is a property of an address, such as having SNAT, on which the host-wide rules depend. */
 type TraitCounts = ReadonlyMap<`${IpFamily} ${AddressTrait}`, number>;
 
 export interface RuleIndex {
@@ -59,7 +60,8 @@ export function normalizePacketRules(rules: PacketRules): PacketRules {
 
 /**
  * Replaces the host-wide rules, and those of some addresses. Returns the same normal form if nothing changes.
- * @param edits must have all addresses if `host.acceptIn` is new, because their normal form depends on it
+ * @param edits must have all addresses if `host.acceptIn` is new, because their normal form depends on it. That field
+ * lists the built-in chains in which rules of other programs (foreign rules) deny or redirect packets.
  */
 export function editPacketRules(
   rules: PacketRules,
@@ -97,9 +99,9 @@ export function hasTrait(rules: PacketRules, trait: AddressTrait, family?: IpFam
 
 /** Whether both sets of rules treat every packet alike. */
 export function isSamePacketRules(a: PacketRules, b: PacketRules): boolean {
-  const [interception, indexB] = [indexRules(a), indexRules(b)];
-  const [mapA, mapB] = [interception.byAddress, indexB.byAddress];
-  if (mapA?.size !== mapB?.size || !isEqualJson(interception.host, indexB.host)) return false;
+  const [indexA, indexB] = [indexRules(a), indexRules(b)];
+  const [mapA, mapB] = [indexA.byAddress, indexB.byAddress];
+  if (mapA?.size !== mapB?.size || !isEqualJson(indexA.host, indexB.host)) return false;
   if (mapA === undefined || mapB === undefined || equalMaps.get(mapA)?.has(mapB) === true) return true;
   if (listChangedAddresses(a, b).length > 0) return false;
   equalMaps.set(mapA, (equalMaps.get(mapA) ?? new WeakSet()).add(mapB));
@@ -107,8 +109,8 @@ export function isSamePacketRules(a: PacketRules, b: PacketRules): boolean {
 }
 
 /**
- * Remembers the pairs of address maps that were found equal. After a restart, the rules that were read share no nodes
- * with the desired ones, so each reconcile would otherwise compare all addresses.
+ * Remembers the pairs of address maps that were found equal. After a restart, the map that was read from the kernel
+ * shares no subtrees with the desired one, so each reconcile would otherwise compare all addresses.
  */
 const equalMaps = new WeakMap<object, WeakSet<object>>();
 
@@ -148,10 +150,10 @@ function editIndex(
 ): RuleIndex {
   let { byAddress } = before;
   const traits = new Map(before.traits);
-  const count = (family: IpFamily, rules: AddressRules | undefined, step: number): void => {
+  const count = (family: IpFamily, rules: AddressRules | undefined, change: number): void => {
     for (const trait of listTraits(rules ?? noAddressRules)) {
       const key = `${family} ${trait}` as const;
-      traits.set(key, (traits.get(key) ?? 0) + step);
+      traits.set(key, (traits.get(key) ?? 0) + change);
       if (traits.get(key) === 0) traits.delete(key);
     }
   };
@@ -207,7 +209,11 @@ const traitsByChain: Readonly<Record<HostChainName, readonly AddressTrait[]>> = 
   OUTPUT: ['vips'],
 };
 
-/** Sorts the fields, and omits those that no address needs. */
+/**
+ * Sorts the fields, and omits those that no address needs. `passing` and `ring` describe the relay between directors,
+ * for VRRP and for routed VIPs. `direct` ports have only DR and TUN servers. With `leavesFirewall`, we do not open the
+ * host's firewall, and `hasNodePaths` says that directors reach each other's pods past IPVS.
+ */
 function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideRules {
   const hasVips = isCounted(traits, 'vips');
   const interceptionsOf = (family: IpFamily) =>
@@ -259,6 +265,10 @@ function sortAddresses(addresses: readonly IpAddress[] | undefined): readonly Ip
   return [...new Set(addresses)].toSorted(compareIpAddresses);
 }
 
+/**
+ * Normalizes the ring of directors that relay the packets of routed VIPs. `copies` lists the families for which this
+ * host relays copies of packets (TEE), and `record` is the kind of sets in which it records connections.
+ */
 function normalizeRing(
   { devices, members, copies, idleSeconds, finSeconds, isJoining, hasTunnel, record }: Ring,
   traits: TraitCounts,

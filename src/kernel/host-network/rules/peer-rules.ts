@@ -1,5 +1,5 @@
 import { formatCidr, ipBits, ipFamily, type IpAddress } from '#base';
-import { inlineDirectorsMax, nameChain, type Chains, type RuleTable } from './chain-parts.ts';
+import { maxInlineDirectors, nameChain, type Chains, type RuleTable } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
 import { iptablesChains } from '../own-chains.ts';
 
@@ -9,32 +9,33 @@ export const syncSourcesChain = iptablesChains.syncSources.name;
 const toPeersChain = iptablesChains.toPeers.name;
 
 /**
- * Accepts VRRP and connection sync between directors on a default-deny host. The jumps follow the foreign rules, so
- * that an explicit denial still applies.
+ * Accepts VRRP and connection sync between directors on a default-deny host. The jumps follow the rules of other
+ * programs, so that an explicit denial still applies.
  * @param peers the other directors' addresses of one family
  */
 export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined {
   if (peers.length === 0) return undefined;
+  // The range has two ports: one for the directors' own messages, and one for the kernel's sync daemon.
   const isSync = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort}`;
   // 112 is the IP protocol number of VRRP.
   const matches = ['-p 112', isSync];
   const accept = (option: '-s' | '-d'): string[] =>
     peers.flatMap((ip) => matches.map((match) => `${option} ${formatHost(ip)} ${match} -j ACCEPT`));
   const toChains = (root: string, rules: readonly string[]): Chains => {
-    if (peers.length <= inlineDirectorsMax) return new Map([[root, rules]]);
-    const list = nameChain(root, isSync);
+    if (peers.length <= maxInlineDirectors) return new Map([[root, rules]]);
+    const peerListChain = nameChain(root, isSync);
     return new Map([
-      [root, matches.map((match) => `${match} -g ${list}`)],
-      [list, rules],
+      [root, matches.map((match) => `${match} -g ${peerListChain}`)],
+      [peerListChain, rules],
     ]);
   };
-  const hasGroup = peers.some((ip) => ipFamily(ip) === ipFamily(syncGroup.address));
+  const usesMulticastGroup = peers.some((ip) => ipFamily(ip) === ipFamily(syncGroup.address));
   return {
     chains: new Map([
       ...toChains(peersChain, accept('-s')),
       ...toChains(toPeersChain, [
         ...accept('-d'),
-        ...(hasGroup ? [`-d ${formatHost(syncGroup.address)} ${isSync} -j ACCEPT`] : []),
+        ...(usesMulticastGroup ? [`-d ${formatHost(syncGroup.address)} ${isSync} -j ACCEPT`] : []),
       ]),
     ]),
     jumps: [

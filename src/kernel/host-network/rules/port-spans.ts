@@ -34,11 +34,11 @@ export function subtractPorts(
 }
 
 /** Like `subtractPorts`, for the spans of one VIP. */
-export function subtractSpans(spans: readonly PortSpan[], taken: readonly PortSpan[]): readonly PortSpan[] {
+export function subtractSpans(spans: readonly PortSpan[], removed: readonly PortSpan[]): readonly PortSpan[] {
   return spans.flatMap((span) =>
     subtractPorts(
       span,
-      taken.filter(({ protocol }) => protocol === span.protocol),
+      removed.filter(({ protocol }) => protocol === span.protocol),
     ),
   );
 }

@@ -10,10 +10,10 @@ import {
 } from './chain-parts.ts';
 
 /** The chain of an address is split by port if its rules have more different lists of ports than this. */
-const portListsMax = 16;
+const maxPortLists = 16;
 const allPorts: PortRange = { port: 0, endPort: 65535 };
 const protocolNames: Readonly<Record<string, string>> = { 6: 'tcp', 17: 'udp', 132: 'sctp' };
-const options = {
+const portOptions = {
   destination: '-m multiport --dports',
   source: '-m multiport --sports',
   originalDestination: '-m conntrack --ctorigdstport',
@@ -35,8 +35,9 @@ export function readPortRule(rule: string): PortRule {
 }
 
 /**
- * Splits the rules of an address that many services share. Each range of ports gets a chain with all rules that can
- * match in it, in their order, so every packet is treated as by the whole list.
+ * Splits the iptables rules of an address that many services share into a tree of chains, so that a packet meets few
+ * rules. Each range of ports gets a chain with all rules that can match in it, in their order, so every packet is
+ * treated as by the whole list. `root` begins the names of the chains, and `by` says which port of a packet is matched.
  */
 export function splitByPort(
   { root, by }: AddressDispatch,
@@ -46,11 +47,11 @@ export function splitByPort(
   const chains = new Map<string, readonly string[]>();
   const split = (rules: readonly PortRule[], within: PortRange, path: string): readonly string[] => {
     const lists = new Set(rules.map(({ ports }) => JSON.stringify(ports)));
-    if (lists.size <= portListsMax || listFirstPorts(rules, within).length < 2)
+    if (lists.size <= maxPortLists || listFirstPorts(rules, within).length < 2)
       return rules.map(({ rule }) => rule);
     const gotos = [...Map.groupBy(rules, ({ protocol }) => protocol)].flatMap(([protocol, protocolRules]) =>
       cutIntoRanges(listFirstPorts(protocolRules, within), within).map((range) => {
-        const match = `-p ${protocol} ${options[by]} ${portLists([range]).join()}`;
+        const match = `-p ${protocol} ${portOptions[by]} ${portLists([range]).join()}`;
         const matching = rules.filter(
           (rule) =>
             rule.protocol === undefined ||
@@ -65,7 +66,7 @@ export function splitByPort(
   };
   return {
     rules:
-      addressRules.length <= portListsMax
+      addressRules.length <= maxPortLists
         ? addressRules
         : split(addressRules.map(readPortRule), allPorts, address),
     chains,
@@ -79,7 +80,7 @@ function listFirstPorts(rules: readonly PortRule[], within: PortRange): readonly
   return [...new Set(ranges.map(({ port }) => Math.max(port, within.port)))].toSorted((a, b) => a - b);
 }
 
-/** Returns at most `fanOut` adjacent ranges, each of which has about as many of the `starts`. */
+/** Returns at most `fanOut` adjacent ranges, each of which contains about the same number of `starts`. */
 function cutIntoRanges(starts: readonly number[], { endPort }: PortRange): readonly PortRange[] {
   const firsts = splitIntoChunks(starts, Math.ceil(starts.length / fanOut) || 1).flatMap((part) =>
     part.slice(0, 1),

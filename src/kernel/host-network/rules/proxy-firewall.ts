@@ -2,7 +2,7 @@ import { kubeProxyCalls } from '../firewall/foreign-tables.ts';
 import { nodePathDevices } from '../types.ts';
 import {
   matchPorts,
-  rejectRestricted,
+  rejectRestrictedPorts,
   renderPortRules,
   undefinedIfEmpty,
   type AddressDispatch,
@@ -25,9 +25,10 @@ export const proxyBypassChain = iptablesChains.proxyBypass.name;
 export const proxyBypassJump = `-m conntrack --ctstate NEW -j ${proxyBypassChain}`;
 
 /**
- * Returns the clients of the `acceptedFirst` ports to the next rule of INPUT, past kube-proxy's firewall. It applies
- * the source ranges itself, because a foreign rule may accept a client before our chain LVS-GUARD applies them. A goto
- * to LVS-GUARD would nest two address trees, which is deeper than nf_tables allows.
+ * Returns the clients of the `acceptedFirst` ports to the next rule of INPUT, past kube-proxy's firewall, in a tree of
+ * chains that branches by VIP. It applies the source ranges itself, because another program's rule may accept a client
+ * before our chain LVS-GUARD applies them. A goto to LVS-GUARD would nest two such trees, which is deeper than
+ * nf_tables allows. Nothing is rejected on an address that other programs use too (`sharedVips`).
  */
 export const proxyBypassTree: AddressDispatch = {
   table: 'filter',
@@ -38,11 +39,12 @@ export const proxyBypassTree: AddressDispatch = {
     const restricted = ports.filter(({ sourceRanges }) => sourceRanges.length > 0 && sharedVips.length === 0);
     const rules = [
       ...renderPortRules(restricted, '--dports', () => '-j RETURN'),
-      ...rejectRestricted(restricted, family).map((rule) =>
+      ...rejectRestrictedPorts(restricted, family).map((rule) =>
         rule.replace('-p tcp', '-p tcp -m tcp --tcp-flags SYN,ACK SYN'),
       ),
       ...matchPorts(ports).map((match) => `${match} -j RETURN`),
     ];
+    // Packets on `lvs-in` are for this node's own pods. kube-proxy serves them, so they must meet its firewall.
     return undefinedIfEmpty(rules.map((rule) => rule.replace('-p ', `! -i ${nodePathDevices.in} -p `)));
   },
 };

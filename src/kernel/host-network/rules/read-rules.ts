@@ -43,16 +43,17 @@ import { readInterceptions } from './intercept-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Parses our chains back into `PacketRules`. Parsing is lenient, and the result is then verified: it is rendered again
- * and must give identical chains. So a rule that was added, changed or removed by hand makes the result unknown rather
- * than wrong.
+ * Parses our iptables chains back into `PacketRules`. Parsing is lenient, and the result is then verified: it is
+ * rendered again and must give identical chains. So a rule that was added, changed or removed by hand makes the result
+ * unknown rather than wrong. An *address tree* is a tree of chains whose leaves have the rules of each address
+ * (dispatch-tree.ts).
  */
 
 type Tables = Readonly<Record<IpFamily, RuleTables>>;
 
 const families = ['IPv4', 'IPv6'] as const;
 
-/** For each built-in chain, our chain that exists only to get packets past foreign rules there. */
+/** For each built-in chain, our chain that exists only to get packets past the rules of other programs there. */
 const acceptingChains: Readonly<Record<HostChainName, string>> = {
   PREROUTING: iptablesChains.probes.name,
   INPUT: iptablesChains.replies.name,
@@ -71,6 +72,8 @@ export function readRuleTables(
   queuesResets?: boolean,
   render = renderRuleTables,
 ): PacketRules | undefined {
+  // The verification compares the plain form of the rules, without the workarounds for iptables 1.8.7. It also accepts
+  // the rules as earlier releases wrote them.
   const tables = { IPv4: toPlainTables(saved.IPv4), IPv6: toPlainTables(saved.IPv6) };
   const read = (observed: Tables): PacketRules | undefined => {
     const rules = normalizePacketRules({ ...readAddresses(observed), ...readHostWide(observed) });
@@ -130,7 +133,12 @@ function readTree(tables: RuleTables, dispatch: AddressDispatch): AddressRuleLis
   return [...readRulesByAddress(dispatch, tables.get(dispatch.table)?.chains).leaves];
 }
 
-/** Recovers each per-address list of `PacketRules` from the address tree that it is rendered into. */
+/**
+ * Recovers each per-address list of `PacketRules` from the address tree that it is rendered into. The names of the
+ * lists are fixed by a state file, and ../types.ts explains them. For example, `acceptedFirst` has the ports that
+ * bypass kube-proxy's firewall, `answers` the reply ports of NAT servers, and `mixed` the SNAT ports that are not
+ * relayed.
+ */
 export function readAddresses(tables: Tables): AddressRules {
   const leavesOf = (dispatch: AddressDispatch): AddressRuleLists =>
     families.flatMap((family) => readTree(tables[family], dispatch));
@@ -163,6 +171,11 @@ export function readAddresses(tables: Tables): AddressRules {
   };
 }
 
+/**
+ * Recovers the settings that belong to no single address. `acceptIn` lists the built-in chains in which we get past
+ * other programs' rules, and `leavesFirewall` means that we do not open the firewall. `passing` and `ring` describe the
+ * relay between directors, for VRRP and for routed VIPs.
+ */
 function readHostWide(tables: Tables): HostWideRules {
   const familyTables = [tables.IPv4, tables.IPv6];
   return {
@@ -201,7 +214,10 @@ function readSources(tables: RuleTables, chain: string): IpAddress[] {
     .flatMap((rule) => tryParseIpAddress(/^-s ([^/ ]+)/.exec(rule)?.[1] ?? '') ?? []);
 }
 
-/** Unlike `readRuleTables`, it also reads chains that another release or program has written. */
+/**
+ * Reads the other directors and the interfaces of the VRRP relay. Unlike `readRuleTables`, it also reads chains that
+ * another release or program has written. `pendingVips` are those that no director has taken yet.
+ */
 export function readVrrpRelay(tables: Tables): VrrpRelayPath | undefined {
   const pendingVips = families
     .flatMap((family) => tables[family].get('raw')?.chains.get(absentVipTree.root) ?? [])

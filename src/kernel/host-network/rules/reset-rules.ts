@@ -14,9 +14,9 @@ import {
 } from './chain-parts.ts';
 
 /**
- * The queues that `ResetQueue` reads: "LV" in ASCII, and the next number. `answers` has the resets and ICMP errors that
- * are wrong while the IPVS table is cleared. Refusals have their own queue, so that a flood of them cannot fill the
- * first.
+ * The queues that `ResetQueue` reads: "LV" in ASCII, and the next number. `answers` gets the resets and ICMP errors
+ * that would break open connections while another program has cleared the IPVS table. Refusals have their own queue, so
+ * that a flood of them cannot fill the first.
  */
 export const queueNumbers = { answers: 0x4c56, refusals: 0x4c57 } as const;
 
@@ -25,8 +25,8 @@ export function toQueue(name: keyof typeof queueNumbers): string {
 }
 
 /**
- * Queues the resets from the ports of NAT servers. Without a queue, the rules only record the ports, so that they can
- * be read back.
+ * Queues the resets from the ports of NAT servers, in a tree of chains that branches by the servers' network. Without a
+ * queue, the rules only record the ports, so that they can be read back.
  */
 export const refusalTree: AddressDispatch = {
   table: 'mangle',
@@ -52,6 +52,8 @@ export const refusalTree: AddressDispatch = {
 export const passRoutedRule = '-m conntrack ! --ctstate INVALID,SNAT -j RETURN';
 
 /**
+ * Renders the chain that queues forwarded resets, and the jump to it.
+ *
  * A reset without ACK may be a client's. While the IPVS table is empty, responses of NAT real servers reach clients
  * with the server's address. The client knows no such connection, and its reset would terminate the real one.
  *
@@ -70,6 +72,8 @@ export function renderForwardedResets(rules: FamilyRules): RuleTable | undefined
     '-m conntrack --ctstatus ASSURED -j RETURN',
     '-m conntrack --ctstate DNAT -j RETURN',
   ];
+  // `plainNat` is a TCP port with NAT servers and without SNAT. That is known only beside the DNAT rules of other
+  // programs, so elsewhere every TCP port without SNAT counts.
   const hasNatWithoutSnat = anyAddressHas(hasForeignRules.PREROUTING ? 'plainNat' : 'tcpWithoutSourceNat');
   const preamble = [
     `-p tcp -m tcp --tcp-flags ACK NONE ${toQueue('answers')}`,

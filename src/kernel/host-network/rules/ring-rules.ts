@@ -1,7 +1,7 @@
 /**
- * Routed VIPs, which BGP announces from every director, have a relay of their own, because no director owns them.
- * Connection sync would copy every connection to every director and miss handshakes, and the `sloppy_tcp` that `mh`
- * needs would schedule an unknown packet before its sync arrives.
+ * The relay for routed VIPs, which BGP announces from every director. The VRRP relay does not fit them, because no
+ * director owns them. Nor does IPVS connection sync: it would copy every connection to every director and miss
+ * handshakes, and the `sloppy_tcp` that `mh` needs would schedule an unknown packet before its sync arrives.
  */
 import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
 import { formatMark, ringMarks } from '../marks.ts';
@@ -32,23 +32,28 @@ import { iptablesChains } from '../own-chains.ts';
  * Routers move connections of a routed VIP whenever a director comes or goes. Each director therefore records the TCP
  * connections that it has accepted, and relays the packets of all others around the ring of directors:
  *
- *      client ──► director 1 ──► director 2 ──► director 3 ──► real server
- *                     ▲                             ┆ if none knows it
- *                     └┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┘
+ * ```
+ * client ──► director 1 ──► director 2 ──► director 3 ──► real server
+ * ▲ ┆ if none knows it
+ * └┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┘
+ * ```
  *
- * The record is in sets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections. It comes
- * before conntrack, so a packet leaves no state on its way. A SYN is never relayed, so it always meets the source ranges.
- * A second lap finds half-closed connections that have fallen silent. After it, the first director resets the connection.
+ * Connections are recorded in sets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections.
+ * The lookup comes before conntrack, so a relayed packet leaves no state on its way. A SYN is never relayed, so it
+ * always meets the source ranges. A second lap around the ring finds half-closed connections that have fallen silent.
+ * After that lap, the first director resets the connection.
  *
- * They are sets of nftables where the kernel allows it, because a saved firewall that names an ipset does not load after a
- * reboot. Both kinds follow ring-transitions.ts.
+ * The sets are those of nftables where the kernel allows it, and ipsets otherwise, because a saved firewall that names
+ * an ipset does not load after a reboot. Both kinds follow the state machine in ring-transitions.ts.
  */
 
 export function nameRingSet(set: RingSet, family: IpFamily): string {
   return `lvs-${set}${family.slice(-1)}`;
 }
 
-// These chains reuse names that earlier releases know, so that a rollback removes them.
+// `classify` looks a connection up. `open` and `known` update its sets, for an ordinary packet of an open connection
+// and for any other packet that stays here. `unwrap` checks the packets from the tunnel between directors. These chains
+// reuse names that earlier releases know, so that a rollback removes them.
 const chains = {
   classify: iptablesChains.ringClassify.name,
   open: iptablesChains.ringOpen.name,
@@ -75,6 +80,7 @@ const icmpErrors: Readonly<Record<IpFamily, readonly string[]>> = {
   IPv6: [1, 2].map((type) => `-p ipv6-icmp -m icmp6 --icmpv6-type ${type}`),
 };
 
+/** A tree of chains, with a branch for each routed VIP, that selects the packets which may have to be relayed. */
 export const ringTree: AddressDispatch = {
   table: 'raw',
   root: iptablesChains.ring.name,
@@ -131,11 +137,14 @@ export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTa
   };
 }
 
-/** Renders the chains that look a connection up in the ipsets, or mark the packet for the sets of nftables, or both. */
+/**
+ * Renders the chains that look a connection up in the ipsets, or mark the packet for the sets of nftables, or both.
+ * `Both` is the transition: the ipsets decide while the sets of nftables are being filled.
+ */
 function renderClassifying(ring: Ring, family: IpFamily): Chains {
   const toNftables = `-j ${setMark(ringMarks.unclassified)}`;
   if (ring.record === 'Nftables') {
-    // The comment tells the next process what the chains in nftables were made from.
+    // The iptables comment stores the settings of the nftables chains, so that a restarted director can read them back.
     const comment = `idle ${ring.idleSeconds} fin ${ring.finSeconds}${ring.isJoining ? ' joining' : ''}`;
     return new Map([[chains.classify, [`-m comment --comment "${comment}" ${toNftables}`]]]);
   }
@@ -148,14 +157,15 @@ function renderClassifying(ring: Ring, family: IpFamily): Chains {
   );
 }
 
+/** Returns the conditions and actions of the state machine in ring-transitions.ts, as iptables spells them. */
 function makeIptablesTerms(family: IpFamily): RingRuleTerms<string> {
   const key = (set: RingSet): string => `${nameRingSet(set, family)} dst,dst`;
   return {
     isTcp: '-p tcp',
     isSyn: '-p tcp -m tcp --tcp-flags SYN,ACK SYN',
-    isPlain: '-p tcp -m tcp --tcp-flags FIN,SYN,RST NONE',
+    isMidstream: '-p tcp -m tcp --tcp-flags FIN,SYN,RST NONE',
     isFin,
-    isEnd: '-p tcp -m tcp ! --tcp-flags FIN,RST NONE',
+    isFinOrReset: '-p tcp -m tcp ! --tcp-flags FIN,RST NONE',
     isUnmarked: '-m mark --mark 0x0',
     isIn: (set) => `-m set --match-set ${key(set)}`,
     isNotIn: (set) => `-m set ! --match-set ${key(set)}`,
@@ -222,13 +232,13 @@ function renderMembers({ members, hasTunnel }: Ring, family: IpFamily): RuleTabl
   const ports = hasTunnel
     ? ['udp', 'tcp'].map((name) => `-p ${name} -m ${name} --dport ${ringTunnel.port}`)
     : [];
-  const list: RuleTable = {
+  const memberTable: RuleTable = {
     chains: new Map([
       [chains.members, [...familyMembers.map((ip) => `-s ${formatHost(ip)} -j ACCEPT`), '-p udp -j DROP']],
     ]),
     jumps: ports.map((match) => ({ chain: 'INPUT', rule: `${match} -j ${chains.members}` })),
   };
-  return hasTunnel ? mergeTables(list, renderAccepting('OUTPUT', ports)) : list;
+  return hasTunnel ? mergeTables(memberTable, renderAccepting('OUTPUT', ports)) : memberTable;
 }
 
 /**
@@ -252,7 +262,7 @@ export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring |
   const familyTables = [tables.IPv4, tables.IPv6];
   const rulesOf = (table: TableName, chain: string, among = familyTables): readonly string[] =>
     among.flatMap((tablesOfFamily) => tablesOfFamily.get(table)?.chains.get(chain) ?? []);
-  const record = readRecord((stage) => rulesOf('raw', chains[stage]));
+  const record = readSetSettings((stage) => rulesOf('raw', chains[stage]));
   if (record === undefined) return undefined;
   return {
     ...record,
@@ -270,7 +280,7 @@ export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring |
 }
 
 /** Reads which kind of sets records the connections, and with which timeouts. */
-function readRecord(
+function readSetSettings(
   rulesOf: (stage: RingStage) => readonly string[],
 ): Pick<Ring, 'record' | 'idleSeconds' | 'finSeconds' | 'isJoining'> | undefined {
   const [comment, idle, fin, joining] =

@@ -24,8 +24,8 @@ export const ringSets = [...ringStates, 'moved'] as const;
 export type RingSet = (typeof ringSets)[number];
 
 /**
- * The chains of the state machine. `open` handles an ordinary packet of an open connection, and `known` all other
- * packets that stay here.
+ * The chains of the state machine. `classify` decides whether a packet stays on this director. `open` then handles an
+ * ordinary packet of an open connection, and `known` all other packets of known connections.
  */
 export const ringStages = ['classify', 'open', 'known'] as const;
 export type RingStage = (typeof ringStages)[number];
@@ -35,10 +35,10 @@ export interface RingRuleTerms<Term> {
   readonly isTcp: Term;
   readonly isSyn: Term;
   /** Neither SYN, FIN nor RST. */
-  readonly isPlain: Term;
+  readonly isMidstream: Term;
   readonly isFin: Term;
   /** FIN or RST. */
-  readonly isEnd: Term;
+  readonly isFinOrReset: Term;
   readonly isUnmarked: Term;
   readonly isIn: (set: RingSet) => Term;
   readonly isNotIn: (set: RingSet) => Term;
@@ -61,6 +61,7 @@ const handshakeSeconds = 60;
 const closingSeconds = 10;
 /** The first director lowers the TTL so that two laps end at this value. No rule raises it, so no packet can loop. */
 const lastTtl = 16;
+/** The TTL with which a packet begins its first lap. `members` are the other directors. */
 export const firstRelayTtl = (members: Ring['members']): number => lastTtl + 2 * (members.length + 1);
 
 /**
@@ -70,17 +71,17 @@ export const firstRelayTtl = (members: Ring['members']): number => lastTtl + 2 *
  */
 export function listTransitions<Term>(
   { members, idleSeconds, finSeconds, isJoining }: Ring,
-  language: RingRuleTerms<Term>,
+  terms: RingRuleTerms<Term>,
   isPassive = false,
 ): Readonly<Record<RingStage, readonly (readonly Term[])[]>> {
-  const { isTcp, isSyn, isPlain, isFin, isEnd, isUnmarked, isIn, isNotIn, hasTtlBelow } = language;
-  const { hash, unmark, add, remove, goto, untrack, markForRelay, deliver, drop } = language;
+  const { isTcp, isSyn, isMidstream, isFin, isFinOrReset, isUnmarked, isIn, isNotIn, hasTtlBelow } = terms;
+  const { hash, unmark, add, remove, goto, untrack, markForRelay, deliver, drop } = terms;
   const isRelaying = !isPassive && !isJoining && members.length > 0;
   const isSecondLap = isRelaying ? [hasTtlBelow(lastTtl + members.length + 2)] : [];
   // Gives a packet that no set knows to this host. IPVS may know a connection that is older than the sets. Otherwise
   // the host resets it.
   const deliverUnknown = (...conditions: readonly Term[]): Term[][] => [
-    [isPlain, ...conditions, add('stray', idleSeconds)],
+    [isMidstream, ...conditions, add('stray', idleSeconds)],
     [...conditions, unmark],
     [...conditions, deliver],
   ];
@@ -96,11 +97,13 @@ export function listTransitions<Term>(
     [isTcp, untrack],
     [markForRelay],
   ];
+  // While the director is joining the ring, it may not know all members yet, so it drops the packets that it would have
+  // to relay.
   const stay = isJoining && !isPassive ? [[drop]] : deliverUnknown();
   return {
     classify: [
       [hash],
-      [isPlain, isIn('open'), goto('open')],
+      [isMidstream, isIn('open'), goto('open')],
       [isSyn, add('new', handshakeSeconds)],
       [isSyn, goto('known')],
       [isIn('open'), goto('known')],
@@ -116,17 +119,17 @@ export function listTransitions<Term>(
       [hasTtlBelow(firstRelayTtl(members)), add('moved', idleSeconds)],
     ],
     known: [
-      [isPlain, isIn('new'), add('open', idleSeconds)],
-      [isPlain, remove('new')],
-      [isPlain, isIn('stray'), add('stray', idleSeconds)],
-      [isPlain, isIn('closing'), add('closing', closingSeconds)],
-      [isPlain, isIn('closed'), add('closing', closingSeconds)],
-      [isPlain, isIn('closed'), add('closed', finSeconds)],
+      [isMidstream, isIn('new'), add('open', idleSeconds)],
+      [isMidstream, remove('new')],
+      [isMidstream, isIn('stray'), add('stray', idleSeconds)],
+      [isMidstream, isIn('closing'), add('closing', closingSeconds)],
+      [isMidstream, isIn('closed'), add('closing', closingSeconds)],
+      [isMidstream, isIn('closed'), add('closed', finSeconds)],
       [isFin, add('closed', finSeconds)],
-      [isEnd, add('closing', closingSeconds)],
-      [isEnd, remove('open')],
-      [isEnd, remove('new')],
-      [isEnd, remove('stray')],
+      [isFinOrReset, add('closing', closingSeconds)],
+      [isFinOrReset, remove('open')],
+      [isFinOrReset, remove('new')],
+      [isFinOrReset, remove('stray')],
       [unmark],
     ],
   };

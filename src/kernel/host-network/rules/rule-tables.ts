@@ -2,7 +2,7 @@ import { ipFamily, type IpAddress, type IpFamily } from '#base';
 import {
   mergeTables,
   portLists,
-  rejectRestricted,
+  rejectRestrictedPorts,
   rejectTarget,
   renderPortRules,
   serverNetworkBits,
@@ -68,7 +68,8 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
   const intercepts = renderInterceptions(host.interceptions, family);
   const direct = renderDirectTracking(isTreeInUse(guardTree) ? host.directTracking : undefined);
   const ring = renderRing(rules);
-  const remote = renderTreeRoot(remoteClientTree, [
+  // This host's own clients of a service on another director's node address get another source port.
+  const remoteClients = renderTreeRoot(remoteClientTree, [
     { chain: 'POSTROUTING', rule: `-j ${remoteClientTree.root}` },
   ]);
   return {
@@ -95,7 +96,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       intercepts.mangle,
       ring.mangle,
     ].reduce(mergeTables),
-    nat: [remote, renderSourceNat(rules), renderDnatBypass(rules), direct.nat, intercepts.nat].reduce(
+    nat: [remoteClients, renderSourceNat(rules), renderDnatBypass(rules), direct.nat, intercepts.nat].reduce(
       mergeTables,
     ),
     raw: [
@@ -113,7 +114,7 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
 
 /**
  * The last rule of a VIP that leaves its unclaimed ports to the host (`openVips`). When the rules are read back, it
- * tells such a VIP from an address that other programs use too (`sharedVips`).
+ * distinguishes such a VIP from an address that other programs use too (`sharedVips`).
  */
 export const leaveToHostRule = '-j RETURN';
 
@@ -140,13 +141,13 @@ export const guardTree: AddressDispatch = {
     if (vips.length === 0) return undefined;
     const admitted = renderPortRules(claims, '--dports', () => '-j RETURN');
     if (sharedVips.length > 0) return admitted;
-    if (openVips.length > 0) return [...admitted, ...rejectRestricted(claims, family), leaveToHostRule];
+    if (openVips.length > 0) return [...admitted, ...rejectRestrictedPorts(claims, family), leaveToHostRule];
     return [
       ...admitted,
       ...(claims.some(({ protocol }) => protocol === 'UDP')
         ? [
-            ...rejectRestricted(claims.filter(hasClientPorts), family),
-            `-p udp -m udp --dport ${clientPorts.port}:${clientPorts.endPort} -j RETURN`,
+            ...rejectRestrictedPorts(claims.filter(hasEphemeralUdpPorts), family),
+            `-p udp -m udp --dport ${ephemeralPorts.port}:${ephemeralPorts.endPort} -j RETURN`,
           ]
         : []),
       ...(ftp.length > 0 ? [admitRelatedRule] : []),
@@ -164,6 +165,7 @@ function renderGuard({
   isTreeInUse,
 }: FamilyRules): RuleTable | undefined {
   const preamble = [
+    // A connection that the VRRP relay has offered to all directors, and that none knows, is reset.
     ...(isTreeInUse(vrrpRelayTree) ? [resetLostRule] : []),
     // Established traffic is accepted before foreign rules, as in most firewalls, because conntrack knows these
     // connections only in part.
@@ -177,10 +179,10 @@ function renderGuard({
 }
 
 /** The default of `net.ipv4.ip_local_port_range`. */
-export const clientPorts = { port: 32768, endPort: 60999 };
+export const ephemeralPorts = { port: 32768, endPort: 60999 };
 
-function hasClientPorts({ protocol, port, endPort }: PortSpan): boolean {
-  return protocol === 'UDP' && port <= clientPorts.endPort && endPort >= clientPorts.port;
+function hasEphemeralUdpPorts({ protocol, port, endPort }: PortSpan): boolean {
+  return protocol === 'UDP' && port <= ephemeralPorts.endPort && endPort >= ephemeralPorts.port;
 }
 
 /** Errors about connections of the VIP, such as "fragmentation needed". */
@@ -206,8 +208,8 @@ const openTree: AddressDispatch = {
 
 /** Accepts replies to the host's own connections. Otherwise health checks would mark every real server down. */
 function renderReplies({ opensFirewall }: FamilyRules): RuleTable {
-  // The chain stays, empty, because a restarted director learns from it that INPUT has foreign rules which we leave
-  // closed.
+  // If the administrator opens the firewall instead of us, nothing is accepted. The chain stays, empty, because a
+  // restarted director learns from it that INPUT has foreign rules.
   if (!opensFirewall) return { chains: new Map([[iptablesChains.replies.name, []]]), jumps: [] };
   return {
     chains: new Map([[iptablesChains.replies.name, ['-j ACCEPT']]]),
@@ -246,6 +248,7 @@ export const natReplyTree: AddressDispatch = {
         ],
 };
 
+/** Accepts the responses of NAT servers, and relayed packets, in FORWARD. */
 function renderOpenForward({ renderTreeRoot, isTreeInUse }: FamilyRules): RuleTable {
   const jumps = [{ chain: 'FORWARD', rule: `-j ${natRepliesChain}` }];
   const preamble = isTreeInUse(vrrpRelayTree) ? [acceptRelayedRule] : [];
@@ -278,7 +281,10 @@ function renderUntranslatedDrop(): RuleTable {
 
 export const untranslatedChain = iptablesChains.untranslated.name;
 
-/** Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. */
+/**
+ * Accepts what IPVS sends to real servers, because those packets were already accepted on arrival. The packets of the
+ * host's own clients are first checked against the source ranges (`ownRangeTree`).
+ */
 function renderOpenOutput({ opensFirewall, renderTreeRoot }: FamilyRules): RuleTable {
   const ownRanges = renderTreeRoot(ownRangeTree, []);
   const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownRangeTree.root}`;
@@ -294,6 +300,7 @@ function renderOpenOutput({ opensFirewall, renderTreeRoot }: FamilyRules): RuleT
   };
 }
 
+/** `answers` is the queue for resets and ICMP errors, as opposed to the one for refusals of NAT servers. */
 const toResetQueue = toQueue('answers');
 
 /**
@@ -332,6 +339,7 @@ function renderResetQueue({
  * Matches resets with and without ACK in one rule, because every packet that IPVS sends is tested against it in OUTPUT.
  */
 export const isReset = '-p tcp -m tcp --tcp-flags RST RST';
+/** Keeps the resets of REJECT rules out of the queue. They have ACK, and belong to no socket. */
 export const passRejectionsRule = '-p tcp -m tcp --tcp-flags ACK ACK -m owner ! --socket-exists -j RETURN';
 
 const portUnreachable: Readonly<Record<IpFamily, string>> = {

@@ -7,7 +7,7 @@ import {
   type ForeignTable,
   type ForeignTables,
 } from '../firewall/foreign-tables.ts';
-import { isTranslatedFirst } from '../firewall/host-firewall.ts';
+import { hasEarlierForeignDnat } from '../firewall/host-firewall.ts';
 import {
   emptyTable,
   tableNames,
@@ -26,7 +26,9 @@ import { ownChainPattern } from '../own-chains.ts';
 /**
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. The
  * rules of other programs (foreign rules) only decide where our jumps go. None of them is changed, except that
- * proxy-firewall.ts moves the jumps of kube-proxy.
+ * proxy-firewall.ts moves the jumps of kube-proxy. A jump of ours is *hidden* if it stands on the wrong side of a
+ * foreign rule, and *bypassed* if the additional jumps that foreign rules make necessary (*extra jumps*) are not in
+ * place.
  */
 
 /**
@@ -39,7 +41,7 @@ export function parseSavedRules(text: string, chainPattern = ownChainPattern): R
 
 export function findOwnRules(foreign: ForeignTables): RuleTables {
   const ownTables = new Map<TableName, RuleTable>();
-  const hasEarlierDnat = isTranslatedFirst(foreign);
+  const hasEarlierDnat = hasEarlierForeignDnat(foreign);
   for (const name of tableNames) {
     const { extras, ...found } = collectOwn(foreign[name]);
     const table =
@@ -54,7 +56,8 @@ export function findOwnRules(foreign: ForeignTables): RuleTables {
 }
 
 /**
- * Collects our chains and jumps. The jumps of extra-jumps.ts and their chains (gates) are returned apart, in `extras`.
+ * Collects our chains and jumps. The extra jumps are returned apart, in `extras`, together with their gates: the chains
+ * that return some ports to the firewall (extra-jumps.ts).
  */
 function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraJumpPlaces['present'] } {
   const jumps: Jump[] = [];
@@ -81,19 +84,25 @@ function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraJu
   };
 }
 
-/** Marks the jumps that are in wrong places, and adds what the right places depend on. */
+/**
+ * Marks the jumps that are in wrong places, and adds the facts about foreign rules on which the right places depend.
+ * `openings` are the places where we accept our traffic before a foreign rule that denies all the rest.
+ */
 function placeJumps(
-  found: readonly Jump[],
+  foundJumps: readonly Jump[],
   present: ExtraJumpPlaces['present'],
   filter: ForeignTable,
 ): Omit<RuleTable, 'chains'> {
   const { inputFirewall, finalDenyPositions, misplaced, isBehindPodNetwork, ...places } =
     findJumpPlaces(filter);
   const extraJumpPlaces = { ...places, present };
-  const isBypassed = !areExtraJumpsInPlace(extraJumpPlaces, found);
-  const behindProxy = found.some(({ rule }) => rule === proxyBypassJump) ? 'isHidden' : 'isBehindProxy';
-  const jumps = found.map((jump): Jump => {
-    if (jump.chain !== 'INPUT') return isBehindProxy(jump, filter) ? { ...jump, [behindProxy]: true } : jump;
+  const isBypassed = !areExtraJumpsInPlace(extraJumpPlaces, foundJumps);
+  const behindProxyFlag = foundJumps.some(({ rule }) => rule === proxyBypassJump)
+    ? 'isHidden'
+    : 'isBehindProxy';
+  const jumps = foundJumps.map((jump): Jump => {
+    if (jump.chain !== 'INPUT')
+      return isBehindProxy(jump, filter) ? { ...jump, [behindProxyFlag]: true } : jump;
     if (misplaced.includes(jump.rule)) return { ...jump, isHidden: true };
     return isBypassed ? { ...jump, isBypassed } : jump;
   });
@@ -139,8 +148,8 @@ export function movesJumps(desired: RuleTables, observed: RuleTables): boolean {
 }
 
 /**
- * Whether a jump in FORWARD or OUTPUT follows kube-proxy's firewall, which it must precede once a Service bypasses that
- * firewall (`PacketRules.acceptedFirst`).
+ * Whether a jump in FORWARD or OUTPUT follows kube-proxy's firewall. The jump to our accepting chain (LVS-SENT in
+ * OUTPUT) must precede that firewall once a Service bypasses it (`PacketRules.acceptedFirst`).
  */
 function isBehindProxy({ chain, rule }: Jump, filter: ForeignTable): boolean {
   const acceptingChain = chain === 'FORWARD' ? natRepliesChain : 'LVS-SENT';

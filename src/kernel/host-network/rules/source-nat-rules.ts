@@ -48,15 +48,20 @@ export function countSourcePorts(claims: readonly VipClaim[] = []): number {
   return sizeOf(chooseSourcePorts(unclaimedPorts(claims)));
 }
 
-/** Matches a range of TCP ports. Unlike `matchPorts`, it is not read back as a claim. */
+/**
+ * Matches a range of TCP ports. read-rules.ts takes a multiport match (`matchPorts`) for the ports of a service, and
+ * ignores this form.
+ */
 export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: PortRange): string {
   return `-p tcp -m tcp ${option} ${port === endPort ? port : `${port}:${endPort}`}`;
 }
 
 /**
- * Renders SNAT (full NAT) with netfilter's ipvs match. It needs `net.ipv4.vs.conntrack` = 1: otherwise IPVS marks its
- * packets as untracked and the nat table never sees them. The match takes one virtual port or all, so a range is
- * matched by the connection's original destination port.
+ * Renders SNAT (full NAT) with netfilter's ipvs match, in a *tree* of chains that branches by VIP. It needs
+ * `net.ipv4.vs.conntrack` = 1: otherwise IPVS marks its packets as untracked and the nat table never sees them. The
+ * match takes one virtual port or all, so a range is matched by the connection's original destination port.
+ * `sourceVips` are the VIPs that are themselves the SNAT address, and `podSourceNat` applies only to clients in pod
+ * networks.
  */
 export const sourceNatTree: AddressDispatch = {
   table: 'nat',
@@ -71,9 +76,10 @@ export const sourceNatTree: AddressDispatch = {
           ...podSourceNat.flatMap((claim) =>
             claim.sourceRanges.map((range) => `-s ${formatCidr(range)} ${masquerade(claim)}`),
           ),
-          // `mixed` lists the SNAT ports that are not relayed. Only the relay rules depend on it, and those exist only
-          // once another director is known. These rules store the list, so that a restarted director and `lvs-operator
-          // plan` find nothing missing meanwhile. They end the chain, and change no packet.
+          // `mixed` lists the SNAT ports whose connections are not relayed after a failover. Only the relay rules
+          // depend on it, and those exist only once another director is known. These rules store the list, so that a
+          // restarted director and `lvs-operator plan` find nothing missing meanwhile. They end the chain, and change
+          // no packet.
           ...matchPorts(mixed).map((match) => `${match} -j RETURN`),
         ],
 };
@@ -103,9 +109,10 @@ function matchService({ protocol, port, endPort }: PortSpan): string {
 
 /**
  * Makes the VIP the source address, so that the server's replies follow the VIP to the next director after a failover.
- * Three kinds of packets are left to MASQUERADE. A packet from the middle of a connection could otherwise get the port
- * of another client's connection. Clients on this host, and SYNs that another director has relayed, are served even
- * while the VIP is elsewhere, where their replies would go.
+ * Three kinds of packets are left to MASQUERADE instead. One is a packet from the middle of a connection, which could
+ * otherwise get the port of another client's connection. The others come from clients on this host, or are SYNs that
+ * another director has relayed (the mark `here`). Those are served even while the VIP is on another director, where
+ * their replies would then go.
  */
 function renderVipSource(
   vip: IpAddress,
@@ -150,9 +157,9 @@ export const transitResponseTree = makeSourcePortTree(
 );
 
 /**
- * Hides from conntrack what the VRRP master exchanges with a real server on this backup director. The backup has a
- * synchronised conntrack entry for that connection, with the same addresses and ports, so conntrack would give the
- * packets another port.
+ * Hides *transit* packets from conntrack: those that the VRRP master exchanges with a real server on this backup
+ * director. The backup has a synchronised conntrack entry for that connection, with the same addresses and ports, so
+ * conntrack would give the packets another port.
  */
 export function renderTransit({ renderTreeRoot }: FamilyRules): RuleTable | undefined {
   const isRequest = `-p tcp -m addrtype ! --src-type LOCAL -j ${transitRequestTree.root}`;

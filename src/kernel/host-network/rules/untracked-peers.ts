@@ -24,9 +24,9 @@ export function withoutVrrpNotrack(tables: RuleTables): RuleTables {
 
 /**
  * Renders rules for the table `raw` that exempt connection sync and the other UDP messages of directors from conntrack.
- * Their entries are never assured, so a full conntrack table evicts them first, and then has no room for new ones. The
- * chains of peer-rules.ts accept these packets without a state. VRRP stays tracked, and `AdvertConntrackEntries` keeps
- * its entries from being evicted.
+ * Their entries never get the status ASSURED, so a full conntrack table evicts them first, and then has no room for new
+ * ones. The chains of peer-rules.ts accept these packets without a state. VRRP stays tracked, and
+ * `AdvertConntrackEntries` keeps its entries from being evicted.
  * @param peers the other directors' addresses of one family
  */
 export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | undefined {
@@ -36,9 +36,9 @@ export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | u
     formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
   // The source port is matched too, so that the replies of a real server on another director stay tracked, as SNAT
   // needs.
-  const ofDirector = `-p udp -m udp --sport ${directorPort}`;
+  const fromDirectorPort = `-p udp -m udp --sport ${directorPort}`;
   const matches = [
-    ...peers.flatMap((ip) => [`-s ${host(ip)} ${ofDirector}`, `-d ${host(ip)} ${ofDirector}`]),
+    ...peers.flatMap((ip) => [`-s ${host(ip)} ${fromDirectorPort}`, `-d ${host(ip)} ${fromDirectorPort}`]),
     ...(peers.some((ip) => ipFamily(ip) === ipFamily(group)) ? [`-d ${host(group)}`] : []),
   ];
   return {

@@ -14,7 +14,7 @@
  */
 import { ipBits, ipFamily } from '#base';
 import {
-  inlineDirectorsMax,
+  maxInlineDirectors,
   matchPorts,
   mergeTables,
   nameChain,
@@ -32,7 +32,8 @@ import type { VrrpRelayPath } from '../types.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Matches connections that are not relayed. It tests legacy marks too, because conntrack entries outlive an upgrade.
+ * Matches connections that are not relayed. It also tests the legacy marks of version 0.1.0, because conntrack entries
+ * outlive an upgrade.
  */
 export const isNotRelayed = `-m connmark ! --mark ${formatMark(vrrpRelayMarks.onward)} -m connmark ! --mark ${legacyMarks}`;
 
@@ -41,15 +42,16 @@ export const relayEntryChain = iptablesChains.relayEntry.name;
 export const unroutedChain = iptablesChains.unrouted.name;
 
 const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
-const isOwner = '-m addrtype --dst-type LOCAL';
+const isVipLocal = '-m addrtype --dst-type LOCAL';
 const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 
 /**
  * A shortcut for new connections on the director that has the VIP. They return before the search for their VIP and
  * port, as they would in the classifying chain after it.
  */
-export const serveSynRule = `${isSyn} ${isNotRelayed} ${isOwner} -j RETURN`;
+export const serveSynRule = `${isSyn} ${isNotRelayed} ${isVipLocal} -j RETURN`;
 
+/** A tree of chains, with a branch for each VIP, that sends the packets of relayed ports to the classifying chain. */
 export const vrrpRelayTree: AddressDispatch = {
   table: 'mangle',
   root: iptablesChains.relay.name,
@@ -71,7 +73,7 @@ export function renderVrrpRelay({
   isTreeInUse,
 }: FamilyRules): RuleTable | undefined {
   // Nearly all packets end at these rules.
-  const preamble = [`${isKnown} ${isOwner} -j RETURN`, serveSynRule];
+  const preamble = [`${isKnown} ${isVipLocal} -j RETURN`, serveSynRule];
   const dispatch = renderTreeRoot(
     vrrpRelayTree,
     [{ chain: 'PREROUTING', rule: `-j ${relayEntryChain}` }],
@@ -107,20 +109,22 @@ export function renderVrrpRelay({
  */
 function renderClassifyChains(directors: readonly string[]): Chains {
   const { onward, here, lost } = vrrpRelayMarks;
-  const isStandby = '-m addrtype ! --dst-type LOCAL';
+  const isVipElsewhere = '-m addrtype ! --dst-type LOCAL';
   const isFromDirector = directors.map((address) => `-m mac --mac-source ${address}`);
-  const keepRelayedSyn = isFromDirector.map((match) => `${isSyn} ${isStandby} ${match} -j ${setMark(here)}`);
-  const synChain = directors.length > inlineDirectorsMax ? nameChain(relayClassifyChain, isSyn) : undefined;
+  const keepRelayedSyn = isFromDirector.map(
+    (match) => `${isSyn} ${isVipElsewhere} ${match} -j ${setMark(here)}`,
+  );
+  const synChain = directors.length > maxInlineDirectors ? nameChain(relayClassifyChain, isSyn) : undefined;
   const rules = [
     `${isKnown},DNAT -j ${setMark(here)}`,
-    ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isStandby} -j ${synChain}`]),
+    ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isVipElsewhere} -j ${synChain}`]),
     `-m mark --mark ${formatMark(here)} -j ACCEPT`,
     // conntrack may still have an untranslated entry for a relayed connection. If the client reuses the port, the new
     // connection has to take the same path.
     `${isSyn} ${isNotRelayed} -j RETURN`,
     // Another program serves this connection, as kube-proxy does until a director has taken the VIP over from MetalLB.
     '-m conntrack --ctstate DNAT -j RETURN',
-    ...isFromDirector.map((match) => `${isOwner} ${match} -j ${setMark(lost)}`),
+    ...isFromDirector.map((match) => `${isVipLocal} ${match} -j ${setMark(lost)}`),
     `-m mark --mark ${formatMark(lost)} -j ACCEPT`,
     `-j CONN${setMark(onward)}`,
     `-j ${setMark(onward)}`,
@@ -132,8 +136,8 @@ function renderClassifyChains(directors: readonly string[]): Chains {
 }
 
 /**
- * Hides packets from conntrack while this host does not have their VIP, except on
- * relayed ports. During a failover no director may have the VIP, and they forward its packets to each other. A
+ * Hides packets from conntrack while this host does not have their VIP, except on relayed ports. During a failover
+ * there may be a moment in which no director has the VIP, and the directors forward its packets to each other. A
  * conntrack entry from that moment has no translation, and persists: IPVS would accept the connection, but its
  * responses would get another port.
  */
@@ -159,13 +163,14 @@ export function renderAbsentVips({
     chain: 'PREROUTING',
     rule: `-i ${device} -m addrtype ! --dst-type LOCAL -j ${absentVipTree.root}`,
   }));
+  // VIPs that no director has taken yet (`pendingVips`) stay tracked, because kube-proxy may still serve them.
   const exemptions = relay?.pendingVips?.flatMap((vip) =>
     ipFamily(vip) === family ? `-d ${vip}/${ipBits(family)} -j RETURN` : [],
   );
   return renderTreeRoot(absentVipTree, jumps, exemptions);
 }
 
-/** Returns the devices on which packets for shared VIPs arrive, from clients or from other directors. */
+/** Returns the devices on which packets for the VIPs of VRRP arrive, from clients or from other directors. */
 export function inputDevices({
   device,
   clientDevices = [],
@@ -176,7 +181,10 @@ export function inputDevices({
 /** A value and a mask that match both marks. */
 const onwardOrLost = [vrrpRelayMarks.onward, ~(vrrpRelayMarks.onward ^ vrrpRelayMarks.lost) >>> 0];
 
-/** Resets unknown connections in LVS-GUARD. Packets marked `onward` get there if there is no other director. */
+/**
+ * Resets unknown connections, as a rule of our filter chain LVS-GUARD. Packets marked `onward` get there if there is no
+ * other director.
+ */
 export const resetLostRule = `-p tcp -m mark --mark ${onwardOrLost.map(formatMark).join('/')} -j REJECT --reject-with tcp-reset`;
 
 /** Accepts relayed packets on hosts with a default-deny FORWARD chain. */

@@ -164,9 +164,10 @@ export function decodeRealServer(
       case IPVS_DEST_ATTR_ADDR_FAMILY: {
         const value = attributes.u16('IPVS_DEST_ATTR_ADDR_FAMILY');
         if (value !== 0) {
-          const known = familyFromNumber(value);
-          if (known === undefined) throw attributes.malformed('IPVS_DEST_ATTR_ADDR_FAMILY', `is ${value}`);
-          family = known;
+          const reportedFamily = familyFromNumber(value);
+          if (reportedFamily === undefined)
+            throw attributes.malformed('IPVS_DEST_ATTR_ADDR_FAMILY', `is ${value}`);
+          family = reportedFamily;
         }
         break;
       }

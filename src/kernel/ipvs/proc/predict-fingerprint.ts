@@ -31,11 +31,12 @@ export function predictTableFingerprint(before: string, changes: Iterable<TableC
     const [lineBefore, lineAfter] = [was && formatService(was), is && formatService(is)];
     const isSameService = lineBefore === lineAfter;
     // A real server's line is hashed with its service's line, so all their hashes change when that line does.
-    const other = (service: Service | undefined) => (isSameService ? service?.realServers : undefined);
+    const comparableServers = (service: Service | undefined) =>
+      isSameService ? service?.realServers : undefined;
     if (was !== undefined && lineBefore !== undefined)
-      forEachLine(lineBefore, was, other(is), (a, b) => sum.remove(a, b));
+      forEachLine(lineBefore, was, comparableServers(is), (a, b) => sum.remove(a, b));
     if (is !== undefined && lineAfter !== undefined)
-      forEachLine(lineAfter, is, other(was), (a, b) => sum.add(a, b));
+      forEachLine(lineAfter, is, comparableServers(was), (a, b) => sum.add(a, b));
   }
   return sum.format();
 }

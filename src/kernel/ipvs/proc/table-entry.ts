@@ -17,13 +17,13 @@ export interface ConnectionTableEntry {
 }
 
 const addressAndPort = String.raw`([\dA-F]{8}|(?:[\da-f]{4}:){7}[\da-f]{4}) ([\dA-F]{4})`;
-const entry = new RegExp(
+const entryPattern = new RegExp(
   String.raw`^(TCP|UDP|SCTP|IP) +${addressAndPort} ${addressAndPort} ${addressAndPort} (\S+) +(?:LOCAL +)?(\d{1,10})`,
 );
 
 /** Parses a line of /proc/net/ip_vs_conn, or one of ip_vs_conn_sync about a connection that did not come by sync. */
 export function readTableEntry(line: string): ConnectionTableEntry | undefined {
-  const [, name, client = '', clientPort = '', vip = '', port = '', ...rest] = entry.exec(line) ?? [];
+  const [, name, client = '', clientPort = '', vip = '', port = '', ...rest] = entryPattern.exec(line) ?? [];
   const [rip = '', serverPort = '', state, seconds] = rest;
   if (state === undefined) return undefined;
   const protocol = name === 'TCP' || name === 'UDP' || name === 'SCTP' ? name : undefined;
@@ -50,10 +50,10 @@ function readProcAddress(text: string): IpAddress {
 /** @returns undefined unless it is a UDP flow or a connection in this state, which the sync protocol can describe */
 export function asOpenConnection(
   { protocol, state, expiresSeconds, mark: _mark, ...endpoints }: ConnectionTableEntry,
-  wanted: 'ESTABLISHED' | 'SYN_RECV' = 'ESTABLISHED',
+  wantedState: 'ESTABLISHED' | 'SYN_RECV' = 'ESTABLISHED',
 ): OpenConnection | undefined {
-  const isHandshake = wanted === 'SYN_RECV';
-  if (protocol === undefined || (state !== wanted && (isHandshake || state !== 'UDP'))) return undefined;
+  const isHandshake = wantedState === 'SYN_RECV';
+  if (protocol === undefined || (state !== wantedState && (isHandshake || state !== 'UDP'))) return undefined;
   // A record of the sync protocol has only one IP family, so it cannot describe a tunnel between IPv4 and IPv6.
   if (endpoints.clientPort === 0 || ipFamily(endpoints.rip) !== ipFamily(endpoints.vip)) return undefined;
   return {

@@ -11,12 +11,12 @@ const uplinks = [
 ];
 
 /** @param rules of INPUT, unless they name a chain */
-function warn(rules: readonly string[], { isOpening = true, hasRanges = false, ...span } = {}) {
+function warn(rules: readonly string[], { passesCatchAlls = true, hasRanges = false, ...span } = {}) {
   const lines = rules.map((rule) => (/^(?:-A |:)/.test(rule) ? rule : `-A INPUT ${rule}`));
   const IPv4 = parseSavedRules(`*filter\n${lines.join('\n')}\nCOMMIT\n`).get('filter')?.firewall;
   const survey = inspectFirewalls(
     { IPv4 },
-    { uplinks, defaultDevices: { IPv4: ['eth0'], IPv6: [] }, isOpening },
+    { uplinks, defaultDevices: { IPv4: ['eth0'], IPv6: [] }, passesCatchAlls },
   );
   return warnOfFirewall(
     survey,
@@ -165,6 +165,6 @@ test('the ACCEPT stands before a RETURN, so that it takes all clients', () => {
 });
 
 test('a policy closes a service if the director does not open the firewall', () => {
-  assert.match(warn([policy, lo], { isOpening: false })[0].message, /"-P INPUT DROP" closes/);
-  assert.deepEqual(warn([policy, `${port} -j ACCEPT`], { isOpening: false }), []);
+  assert.match(warn([policy, lo], { passesCatchAlls: false })[0].message, /"-P INPUT DROP" closes/);
+  assert.deepEqual(warn([policy, `${port} -j ACCEPT`], { passesCatchAlls: false }), []);
 });

@@ -17,8 +17,8 @@ const podman: BaseChain = {
   name: 'PREROUTING',
   priority: -100,
   ruleCount: 1,
-  isDenying: false,
-  canTranslate: true,
+  hasDropPolicy: false,
+  canDnat: true,
 };
 
 /** An nftables that keeps the messages that built our tables. It rejects edits. */
@@ -178,7 +178,7 @@ it('a set takes the work of LVS-KEEP and LVS-SNAT only where it decides alike', 
   assert.equal(list({}), 'early-keep,early-source-nat');
   assert.equal(list({}, [], ['PREROUTING']), 'early-keep');
   assert.equal(list({ sourceVips: [own] }), 'early-keep');
-  assert.equal(list({}, [{ ...podman, canTranslate: false, canMasquerade: true }]), 'early-keep');
+  assert.equal(list({}, [{ ...podman, canDnat: false, canMasquerade: true }]), 'early-keep');
   assert.equal(list({}, [], ['POSTROUTING']), 'early-source-nat');
   assert.equal(list({ sharedVips: [own] }), 'early-source-nat');
   assert.equal(list({ acceptIn: [] }), 'early-source-nat');

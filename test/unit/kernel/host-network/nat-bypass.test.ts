@@ -12,15 +12,15 @@ const published: BaseChain = {
   name: 'PREROUTING',
   priority: -100,
   ruleCount: 1,
-  isDenying: false,
-  canTranslate: true,
+  hasDropPolicy: false,
+  canDnat: true,
 };
 
 /** The kernel here rejects every transaction. test/kernel has one that accepts them. */
 const table: [scenario: string, chain: Partial<BaseChain>, backend: 'nft' | 'legacy', left: string[]][] = [
   ['a table that cannot be bypassed is named', {}, 'nft', ['inet netavark']],
   ['an empty chain does not enable conntrack', { ruleCount: 0 }, 'nft', []],
-  ['a filter chain needs no bypass', { canTranslate: false }, 'nft', []],
+  ['a filter chain needs no bypass', { canDnat: false }, 'nft', []],
   ['nor does a family without VIPs', { family: 'ip6' }, 'nft', []],
   ['our iptables rules take care of their own backend', { family: 'ip', table: 'nat' }, 'nft', []],
   ['but not of the other', { family: 'ip', table: 'nat' }, 'legacy', ['ip nat']],

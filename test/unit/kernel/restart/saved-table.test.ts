@@ -67,12 +67,12 @@ describe('the saved table', () => {
     const read = readSavedTable(folder.path, 'manifests/');
     assert.ok(read.kind === 'Table');
     assert.deepEqual(read.service, service.key);
-    const { parts, ...rest } = read.parse();
+    const { operationChunks, ...rest } = read.parse();
     const { services: _, ...surroundings } = table;
     assert.deepEqual(rest, surroundings);
     // A field without a value is absent in JSON.
     const { persistenceEngine: __, ...serviceConfig } = service.config;
-    assert.deepEqual([...parts].flat(), [
+    assert.deepEqual([...operationChunks].flat(), [
       { type: 'addVirtualService', service: service.key, config: serviceConfig },
       { type: 'addRealServer', service: service.key, realServer: { rip: '10.0.0.1', port: 80 }, config },
     ]);
@@ -91,7 +91,7 @@ describe('the saved table', () => {
     const read = readSavedTable(folder.path, 'manifests/');
     assert.ok(read.kind === 'Table');
     assert.deepEqual(
-      [...read.parse().parts].flat().slice(1),
+      [...read.parse().operationChunks].flat().slice(1),
       servers.map((one) => ({
         type: 'addRealServer',
         service: service.key,

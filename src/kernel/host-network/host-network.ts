@@ -145,7 +145,8 @@ export interface HostNetwork {
   /** Like `writePacketRules`, but blocks, and also writes our nftables table. Used before the director runs. */
   applyPacketRules(rules: PacketRules): void;
   /**
-   * Creates what is missing of the paths on which directors reach each other's pods past IPVS (`lvs-in` and `lvs-out`).
+   * Creates the missing parts of the *node paths*: the interfaces `lvs-in` and `lvs-out` and their routes, by which
+   * directors reach each other's pods past IPVS.
    * @throws LvsError LVS_KERNEL_REFUSED and other netlink errors
    */
   makeNodePaths(paths: NodePaths): void;
@@ -164,7 +165,7 @@ export interface HostNetwork {
    * Notices when another program deletes addresses, routes or policy rules, and restores the routing that was set up
    * here.
    */
-  readonly guard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
+  readonly routingGuard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
   /** The conntrack entries of SNAT and of VRRP. */
   readonly conntrack: ConntrackTable;
   /** Like `keepVrrpRelayRoutes`, for the ring of directors that relays the packets of routed VIPs. */
@@ -213,8 +214,8 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
     observeAddresses: () => routes.observeAddresses(),
     bindVips: (bindings) => {
       const outcomes = routes.bindVips(bindings);
-      const fresh = outcomes.filter((outcome) => outcome.isChanged).map((outcome) => outcome.binding);
-      const warnings = announceVips(fresh);
+      const newBindings = outcomes.filter((outcome) => outcome.isChanged).map((outcome) => outcome.binding);
+      const warnings = announceVips(newBindings);
       return outcomes.map((outcome) => ({ ...outcome, warning: warnings.get(outcome.binding) }));
     },
     releaseVips: (bindings) => {
@@ -239,7 +240,7 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
     makeNodePaths: (paths) => routes.makeNodePaths(paths, (profile) => sysctls.apply(profile)),
     announceNodePath: (paths) => announcer.announceOnce(...ownNodePath(paths, routes.listLinks())),
     conntrack,
-    guard: routes.guard,
+    routingGuard: routes.guard,
     removeEverything: () => {
       table.remove();
       routes.keepRingRoutes(undefined);
@@ -288,7 +289,9 @@ interface RuleWriters {
 
 /**
  * Corrects what was read from a firewall's rules, because their effect depends on whether conntrack picks connections
- * up in the middle (`nf_conntrack_tcp_loose`).
+ * up in the middle (`nf_conntrack_tcp_loose`). We can serve a firewall that `AdmitsOnlyNew` only if it does, and has
+ * zones. If it does not, a firewall that drops INVALID packets drops every connection that began on another host
+ * (`DropsUnknown`).
  */
 function adjustStateRules(
   found: readonly FirewallStateRule[],
@@ -322,13 +325,16 @@ function makePacketRuleMethods(
   { netfilter, nftables, table, intercepts, ...kernel }: RuleWriters,
   { queuesResets }: HostNetworkOptions,
 ) {
-  const native = new NativeFirewalls(nftables);
+  // *Native* firewalls are those with nftables tables of their own, which iptables does not show.
+  const nativeFirewalls = new NativeFirewalls(nftables);
   const keepTable = (rules: PacketRules, hasEnabledConntrack = false): readonly string[] => {
-    const hidesInvalid = native.listStateRules().includes('NativeDropsInvalid');
+    // If such a firewall drops INVALID packets, our table hides those of VIPs from conntrack. If it was the director
+    // that turned conntrack on for IPVS, our table also keeps foreign SNAT from hiding the addresses of clients.
+    const hidesInvalid = nativeFirewalls.listStateRules().includes('NativeDropsInvalid');
     return table.apply(rules, {
       backend: netfilter.backend,
       hidesInvalid,
-      keepsClientAddresses: hasEnabledConntrack && hidesInvalid && !native.needsTrackedResponses,
+      keepsClientAddresses: hasEnabledConntrack && hidesInvalid && !nativeFirewalls.needsTrackedResponses,
       isBehindPodNetwork: netfilter.isBehindPodNetwork,
       leadingNatChains: netfilter.leadingNatChains,
       acceptsInMangle: netfilter.acceptsInMangle,
@@ -350,12 +356,13 @@ function makePacketRuleMethods(
     observeVrrpRelay: () => netfilter.vrrpRelay,
     observePacketRules: (scope) => {
       const rules = netfilter.observe(scope?.isFull);
-      // This adopts the routing for transparent caches that an earlier process has set up. It also restores their XFRM
-      // policy, which `RoutingGuard` does not watch.
+      // The routing for transparent caches is set up at each reading. That adopts what an earlier process has set up,
+      // and restores the XFRM policy, whose deletion nothing else would notice.
       if (queuesResets === true) intercepts.add(rules);
       return rules;
     },
-    listStateRules: () => adjustStateRules([...netfilter.stateRules, ...native.listStateRules()], kernel),
+    listStateRules: () =>
+      adjustStateRules([...netfilter.stateRules, ...nativeFirewalls.listStateRules()], kernel),
     writePacketRules: (rules) => {
       const { writableRules, finish } = beginWrite(rules);
       return netfilter.write(writableRules).then(finish);
