@@ -9,7 +9,7 @@ import {
   type WorkQueue,
 } from '#kube';
 import type { PrometheusClient } from '#load-sources';
-import { isGenerated } from '#plan';
+import { isGatewayServer } from '#plan';
 import type { Decisions } from './decide.ts';
 import { EndpointPolicies } from './endpoints/endpoint-policy.ts';
 import type { GrantedServices } from './endpoints/granted-services.ts';
@@ -111,7 +111,7 @@ export class EndpointSession {
         // The RealServer and the VirtualService of a Gateway are written one after the other, so a missing
         // VirtualService deserves no event.
         const isInTransit =
-          isGenerated(realServer) && conditions.some(({ reason }) => reason === 'VirtualServiceNotFound');
+          isGatewayServer(realServer) && conditions.some(({ reason }) => reason === 'VirtualServiceNotFound');
         if (!isInTransit) recordTransitions(recorder, realServer, conditions);
       },
     });

@@ -12,7 +12,7 @@ import {
   type PoolOverview,
   type ReportedProblem,
 } from '#overview';
-import { isGenerated } from '#plan';
+import { isGatewayServer } from '#plan';
 import { describeDirector, isRetired, problemsOfDirector } from './describe-directors.ts';
 import { describeListenerSet, describeListenerSetWithRoutes } from './describe-listener-sets.ts';
 import { describeGateway, describeService } from './describe-owners.ts';
@@ -311,7 +311,7 @@ function problemsOfAttachments(
   return [
     ...realServers.items.flatMap((realServer) => {
       const rejection = conditionOf(realServer.status.conditions, 'Accepted', 'False');
-      return rejection === undefined || isGenerated(realServer)
+      return rejection === undefined || isGatewayServer(realServer)
         ? []
         : [problemOf('warning', objectRefOf(realServer), rejection)];
     }),

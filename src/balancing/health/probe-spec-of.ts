@@ -17,7 +17,7 @@ export type ProbeSpecResult =
       /** The offending field, relative to the check. */
       readonly path: FieldPath;
       readonly message: string;
-      /** Set if the probe can run, although no response can pass it. */
+      /** Set if the probe can run despite the error, although no response can pass it. */
       readonly spec?: ProbeSpec;
     };
 

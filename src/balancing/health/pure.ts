@@ -21,7 +21,7 @@ export {
   type Thresholds,
 } from './policy/check-state.ts';
 export { dampCheckState, endHold, newFlapHistory, type FlapHistory } from './policy/flap-damping.ts';
-export { detectIsolation, type Isolation, type ServiceView } from './policy/isolation.ts';
+export { detectIsolation, type Isolation, type ServiceProbeCounts } from './policy/isolation.ts';
 export { defaultQuorum, isPanicking, isQuorumMet, type QuorumPolicy } from './policy/quorum.ts';
 export { Ramp, type RampedWeights, type RampSettings, type Weights } from './policy/ramp.ts';
 export { Damper } from './policy/damper.ts';

@@ -43,7 +43,7 @@ interface PollState {
 }
 
 const timeoutMs = 3000;
-/** Sixty bytes for each of half a million real servers. */
+/** Enough for half a million real servers at sixty bytes each. */
 const maxBytes = 32 * 1024 * 1024;
 
 /**
@@ -72,9 +72,9 @@ export class DirectorPoller {
 
   /** Polls each director, unless its last request is still pending. Directors that are not listed are forgotten. */
   poll(directors: readonly PolledDirector[]): void {
-    const named = new Map(directors.map((director) => [director.name, director]));
+    const directorsByName = new Map(directors.map((director) => [director.name, director]));
     for (const [name, state] of this.#states)
-      if (!isSame(state.director, named.get(name))) this.#forget(name, state);
+      if (!isSame(state.director, directorsByName.get(name))) this.#forget(name, state);
     for (const director of directors) {
       const state = this.#states.get(director.name) ?? this.#begin(director);
       if (!state.isPending) void this.#pollDirector(state);
@@ -109,11 +109,11 @@ export class DirectorPoller {
     const { director, agent, clock, abort } = state;
     const source = `director ${director.name}`;
     state.isPending = true;
-    let advice = '';
+    let hint = '';
     try {
       const authorization = await this.#options.authorization();
       if (authorization === undefined)
-        advice = ' The controller has no token for directors: set --director-token-file.';
+        hint = ' The controller has no token for directors: set --director-token-file.';
       const host = director.address.includes(':') ? `[${director.address}]` : director.address;
       const text = await boundedGet({
         source,
@@ -136,7 +136,7 @@ export class DirectorPoller {
       this.#options.onReport({ director: director.name, document, takenAtMs, offsetMs });
     } catch (error) {
       if (abort.signal.aborted) return;
-      this.#logStateChange(state, formatErrorForUser(error) + advice);
+      this.#logStateChange(state, formatErrorForUser(error) + hint);
       this.#options.onFailure?.();
     } finally {
       state.isPending = false;

@@ -3,7 +3,7 @@ import type { PrometheusSettings } from '#api';
 import { codeOf, loadError } from './load-error.ts';
 
 export interface PrometheusOptions extends PrometheusSettings {
-  /** What the user calls a setting: a flag, or a field of the configuration. */
+  /** Returns the name under which the user knows a setting, for messages: a flag, or a field of the configuration. */
   readonly nameOf: (setting: keyof PrometheusSettings) => string;
 }
 
@@ -28,7 +28,7 @@ export function readAccess(options: PrometheusOptions): PrometheusAccess {
   // password.
   const password = read(options.passwordFile, nameOf('passwordFile'))?.replaceAll(/^\uFEFF|[\r\n]+$/g, '');
   // Without a tenant, a server may respond with the series of its default tenant.
-  if (tenant === '') throw unusable(nameOf('tenantFile'), 'is empty; write the ID of the tenant into it');
+  if (tenant === '') throw settingError(nameOf('tenantFile'), 'is empty; write the ID of the tenant into it');
   const login =
     password === undefined ? undefined : Buffer.from(`${username.trim()}:${password}`).toString('base64');
   return {
@@ -45,7 +45,7 @@ export function readAccess(options: PrometheusOptions): PrometheusAccess {
 function readHeaderValue(file: string | undefined, setting: string): string | undefined {
   const value = read(file, setting)?.trim();
   if (value !== undefined && /[^\t -~\u0080-\u00FF]/.test(value))
-    throw unusable(setting, 'must have one line of ASCII text');
+    throw settingError(setting, 'must have one line of ASCII text');
   return value;
 }
 
@@ -53,10 +53,10 @@ function read(file: string | undefined, setting: string): string | undefined {
   try {
     return file === undefined ? undefined : readFileSync(file, 'utf8');
   } catch (error) {
-    throw unusable(setting, `cannot be read (${codeOf(error)}); check its path and permissions`);
+    throw settingError(setting, `cannot be read (${codeOf(error)}); check its path and permissions`);
   }
 }
 
-function unusable(setting: string, problem: string): Error {
+function settingError(setting: string, problem: string): Error {
   return loadError('Prometheus', `is not queried, because ${setting} ${problem}`);
 }

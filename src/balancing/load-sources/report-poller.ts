@@ -42,7 +42,7 @@ export class ReportPoller {
   readonly #agent = new Agent({ keepAlive: true, maxSockets: 1, maxTotalSockets: maxInFlight });
   readonly #states = new Map<string, PollState>();
   /** The list that `poll` got last. `#targets` has those of its entries that may be polled. */
-  #offered: readonly ReportTarget[] = [];
+  #lastTargetList: readonly ReportTarget[] = [];
   #targets: readonly ReportTarget[] = [];
   #inFlight = 0;
   /** When `poll` was last called. */
@@ -57,7 +57,7 @@ export class ReportPoller {
    * @param targets the complete list of targets
    */
   poll(targets: readonly ReportTarget[]): void {
-    if (targets !== this.#offered) this.#setTargets(targets);
+    if (targets !== this.#lastTargetList) this.#setTargets(targets);
     this.#lastPollMs = this.#options.clock.monotonicMs();
     this.#startDueRequests();
   }
@@ -84,26 +84,26 @@ export class ReportPoller {
   }
 
   close(): void {
-    this.#offered = this.#targets = [];
+    this.#lastTargetList = this.#targets = [];
     this.#states.clear();
     this.#agent.destroy();
   }
 
   #setTargets(targets: readonly ReportTarget[]): void {
-    this.#offered = targets;
+    this.#lastTargetList = targets;
     this.#targets = targets.filter(({ address }) => !isForbiddenTarget(address));
     const nowMs = this.#options.clock.monotonicMs();
     const desired = new Set<string>();
     for (const [index, target] of this.#targets.entries()) {
       const key = keyOf(target);
-      const known = this.#states.get(key);
+      const existingState = this.#states.get(key);
       // If two targets share a request, the shorter interval wins.
       const intervalMs =
-        desired.has(key) && known !== undefined
-          ? Math.min(known.intervalMs, target.intervalMs)
+        desired.has(key) && existingState !== undefined
+          ? Math.min(existingState.intervalMs, target.intervalMs)
           : target.intervalMs;
       desired.add(key);
-      if (known !== undefined) known.intervalMs = intervalMs;
+      if (existingState !== undefined) existingState.intervalMs = intervalMs;
       else
         this.#states.set(key, {
           request: target,
@@ -162,6 +162,7 @@ export class ReportPoller {
   }
 }
 
+/** The first polls are spread over this many steps of one interval. */
 const spreadSteps = 10;
 
 function keyOf({ protocol, address, port, path }: ReportRequest): string {

@@ -13,7 +13,7 @@ export interface ServerReport {
  * of Protobuf's JSON. `application_utilization` is the application's own measure and takes precedence over
  * `cpu_utilization`, as in gRPC (A58).
  *
- * @returns the report, or the rest of a sentence about the server
+ * @returns the report, or an error text that follows the server's name, such as `sent a report that is not JSON`
  */
 export function parseOrca(text: string): ServerReport | string {
   let report: unknown;
@@ -56,7 +56,7 @@ function errorFraction(errors: number | undefined, requests: number | undefined)
  * its configured weight the server wants. Most agents send their idle CPU there, so `75%` is read as a utilisation of
  * 0.25. Words about the state of the server are ignored, because health checks decide that.
  *
- * @returns the report, or the rest of a sentence about the server
+ * @returns the report, or an error text that follows the server's name
  */
 export function parseAgentCheck(text: string): ServerReport | string {
   const [line = ''] = text.split(/[\r\n]/, 1);

@@ -19,6 +19,7 @@ export function compareByAge(
   );
 }
 
+/** The latest time that a `Date` can hold. An object without a valid timestamp sorts last. */
 const maxDateMs = 8.64e15;
 
 function compareTimes(a: string, b: string): number {

@@ -73,7 +73,7 @@ export {
   type ServiceFault,
   type DegradedService,
 } from './health/describe-health.ts';
-export { mayAvoidRefusing, takeOutRefusing, type WithoutRefusing } from './health/refusing.ts';
+export { canTakeOutRefusing, takeOutRefusing, type WithoutRefusing } from './health/refusing.ts';
 export { isNatServer } from './checks/refusal-policy.ts';
 export { quorumOf } from './checks/health-policy.ts';
 export { checkProblem, serverCheck } from './checks/server-check.ts';
@@ -108,7 +108,7 @@ export {
   describeContestedVip,
   findUnannouncedPool,
   type UnannouncedPool,
-  findDirectServer,
+  findDirectReturnFacts,
   listForeignAddresses,
   rejectContestedVips,
   type ContestedVip,
@@ -157,7 +157,7 @@ export {
   type VirtualServicePlan,
   type VrrpRole,
 } from './types.ts';
-export { isGenerated } from './real-servers/generated-server.ts';
+export { isGatewayServer } from './real-servers/generated-server.ts';
 export { wasOfNode } from './addresses/kept-addresses.ts';
 export { findNodeOf } from './addresses/node-addresses.ts';
 export { ownerKindAnnotation } from './host/desired-rules.ts';

@@ -40,7 +40,7 @@ export interface Resources {
   readonly virtualServices: readonly VirtualServiceResource[];
   readonly realServers: readonly RealServerResource[];
   readonly addressPools: readonly AddressPoolResource[];
-  /** They change nothing in the kernel. @default none */
+  /** BGP peers change nothing in the kernel. @default none */
   readonly bgpPeers?: readonly BgpPeerResource[] | undefined;
   /**
    * The endpoints of the RealServers, as resolved by the controller. Undefined if there is no controller: `plan` then
@@ -75,8 +75,8 @@ export interface KeyedResources {
    */
   readonly awaitingPorts?: ReadonlyMap<string, VirtualServiceResource>;
   /**
-   * The position of each RealServer in the list of objects, because some schedulers depend on the order of the servers. @default
-   * the order of their arrival
+   * The position of each RealServer in the list of objects, because some schedulers depend on the order of the servers.
+   * @default the order of their arrival
    */
   readonly serverOrder?: ReadonlyMap<string, number>;
   /** By address. */
@@ -90,8 +90,8 @@ export interface PlanInput
   extends KeyedResources, Omit<DesiredStateInput, keyof KeyedResources | 'lastAccepted'> {
   readonly lastAccepted?: AcceptedVersions | undefined;
   /**
-   * The pools together with the VIPs that have left all pools but are still served (`listAnnouncingPools`). @default
-   * `addressPools`
+   * The pools together with the VIPs that have left all pools but are still served (`listAnnouncingPools`).
+   * @default `addressPools`
    */
   readonly announcingPools?: readonly AddressPoolResource[] | undefined;
   /** The VirtualServices to plan again although nothing has changed. @default none */
@@ -162,7 +162,9 @@ export interface DirectorFacts {
   readonly otherDirectors?: readonly IpAddress[] | undefined;
   /** Undefined if this director has no others, or does not know them. */
   readonly failover?: FailoverFacts | undefined;
-  /** The hosts with which keepalived holds an election. A removed director stays one for a while. @default none */
+  /**
+   * The hosts with which keepalived holds an election. A removed director stays in this list for a while. @default none
+   */
   readonly vrrpPeers?: readonly IpAddress[] | undefined;
   /** The ports on which `ip_vs_ftp` listens. @default none: the module is not loaded */
   readonly ftpPorts?: readonly number[] | undefined;
@@ -171,8 +173,8 @@ export interface DirectorFacts {
   /** Whether most connections are half-open, as in a SYN flood. @default false */
   readonly isFlooded?: boolean | undefined;
   /**
-   * Whether this host can create the macvlan interfaces through which IPVS reaches its local pods (`NodePaths`). @default
-   * true
+   * Whether this host can create the macvlan interfaces through which IPVS reaches its local pods (`NodePaths`).
+   * @default true
    */
   readonly hasNodePaths?: boolean | undefined;
   /**
@@ -195,7 +197,10 @@ export interface FailoverFacts {
   readonly gatewayAddresses: readonly IpAddress[];
   /** The addresses of each VRRP instance besides the default one. */
   readonly instances?: readonly (readonly IpAddress[])[];
-  /** From files, every VIP moves. In a cluster, only those of pools with `announce.l2` do. */
+  /**
+   * Whether the directors read their objects from files. Every VIP then fails over; in a cluster, only those of pools
+   * with `announce.l2` do.
+   */
   readonly isFromFiles: boolean;
 }
 
@@ -284,7 +289,7 @@ export interface DesiredStateInput extends Resources {
    * director decides alone: an address is then free as soon as its VirtualService releases it.
    */
   readonly releases?: ReadonlyMap<string, string> | undefined;
-  /** Controller only. */
+  /** Controller only: the addresses that Services and Gateways ask for or have had. */
   readonly addressClaims?: AddressClaims | undefined;
   /** Controller only: the recorded VIPs of VirtualServices that this input leaves out. Pools assign none of them. */
   readonly otherAddresses?: Pick<ReadonlySet<string>, 'has'> | undefined;
@@ -305,8 +310,9 @@ export interface AddressClaims {
   /** Why a VirtualService must not get its first address yet, by `namespace/name`. */
   readonly waiting: Readonly<Record<string, string>>;
   /**
-   * The VirtualServices that were already accepted with their present `sharedAs` keys, by `namespace/name`. Each value
-   * is the text of their address requests.
+   * The VirtualServices that were already accepted with their present `sharedAs` keys, by `namespace/name`. Requests
+   * with the same key share one address, and these are the established members of such groups. Each value is the text
+   * of their address requests.
    */
   readonly members: Readonly<Record<string, string>>;
 }
@@ -340,7 +346,7 @@ export interface ServerCheck {
   readonly probe: Probe;
   readonly policy: Thresholds;
   readonly initialState: 'Up' | 'Down';
-  /** Whether flap damping applies. */
+  /** Whether flap damping applies, which keeps a server out for a while after repeated failures. */
   readonly isDamped: boolean;
   /** Whether the probe is sent to the VIP, from where the kernel forwards it to this server. */
   readonly goesThroughService: boolean;
@@ -348,6 +354,7 @@ export interface ServerCheck {
 
 /** How a service reacts to the health of its real servers. */
 export interface HealthPolicy {
+  /** Whether a failed server gets weight 0 and drains (`Quiesce`), or is deleted with its connections (`Remove`). */
   readonly onFailure: 'Quiesce' | 'Remove';
   readonly quorum: QuorumPolicy;
   /** Whether the VirtualService sets a quorum, so that its loss is reported. */
@@ -363,8 +370,9 @@ export interface HealthPolicy {
   /** How long the servers of a new service get no clients; undefined for no delay. */
   readonly startDelayMs: number | undefined;
   /**
-   * Set for an intercepting service whose traffic is simply routed while it has no server. That is better for clients
-   * than a dead server, so silent servers are taken out even while the director is isolated.
+   * Set for an intercepting service (one for routed traffic to whole networks) whose traffic is simply routed while it
+   * has no server. That is better for clients than a dead server, so servers that do not reply are taken out even while
+   * the director is isolated.
    */
   readonly hasBypass?: true;
 }
@@ -384,8 +392,11 @@ export type Intent =
   | 'Standby'
   /** It may serve while no other does, as on a cordoned node. */
   | 'LastResort'
+  /** Its pod is being deleted. */
   | 'Terminating'
+  /** Its pod is not ready. */
   | 'Unready'
+  /** It fails its health check. */
   | 'Failed'
   /** It leaves at once with its connections, as under `onFailure: Remove`. */
   | 'ForceRemoved';
@@ -400,7 +411,7 @@ export interface DesiredRealServer {
   readonly key: RealServerKey;
   readonly config: RealServerConfig;
   readonly intent: Intent;
-  /** Set if its clients are probably not served either. */
+  /** Set if the server fails its check in a way that probably affects its clients too. */
   readonly fault?: ServerFault;
   /** The endpoint's own drain deadline (a terminating pod), in wall-clock time. If undefined, `DrainSettings` apply. */
   readonly drainDeadlineMs: number | undefined;
@@ -420,16 +431,22 @@ export interface DesiredRealServer {
   readonly isRamping?: true;
   /** Set while the damper of `wrr` lowers the weight. */
   readonly isDamped?: true;
-  /** For a node, the number of endpoints that its weight represents. @default 1 */
+  /**
+   * If the server is a node (`deliverTo: Node`), the number of its endpoints that its weight represents. Undefined for
+   * any other server, which counts as one.
+   */
   readonly members?: number;
   /** The health check. A server without one counts as up. */
   readonly check: ServerCheck | undefined;
-  /** Set if the check goes to a confirmed pod of the owner's namespace, so that its tenant may see the results. */
+  /**
+   * Set if the check goes to a pod that is verified to be in the namespace of its RealServer, so that the users of that
+   * namespace may see the results.
+   */
   readonly checksOwnPod?: true;
   readonly isPod?: true;
   /** A sorry server is drained except while the other servers do not serve; see `ServiceHealth`. */
   readonly isSorry: boolean;
-  /** Set if the entry is not a server: the director itself rejects these clients (`reject` of a RealServer). */
+  /** Set if the entry is not a server: the director itself refuses these clients (`refuse` of a RealServer). */
   readonly refuses?: true;
   /**
    * Set if the server is this host, and other directors send it clients. Maintenance and the quorum do not lower its
@@ -448,7 +465,10 @@ export interface DesiredVirtualService {
   readonly owner: ObjectRef;
   readonly drain: DrainSettings;
   readonly policy: HealthPolicy;
-  /** Set if a server with a backlog gets fewer connections while all weights are equal (`allowsDamper`). */
+  /**
+   * Set if the damper applies: while all weights are equal, a server on which connections pile up gets fewer new ones
+   * (`allowsDamper`).
+   */
   readonly hasDamper?: true;
   /** Set if its address is this director's own (`announce.node`), so that no other director can take its clients. */
   readonly isOnNode?: true;
@@ -459,8 +479,8 @@ export interface DesiredVirtualService {
   /** Set if working servers were left out because they are other directors, and packets could loop (`breakLoops`). */
   readonly omitsPeers?: true;
   /**
-   * Set while `bridgeEdits` keeps some `Servers`, or the `Whole` service, through a half-written edit, although the
-   * objects no longer have them. `ruleSources` have no rules for what is kept.
+   * Set while `bridgeEdits` keeps some `Servers`, or the `Whole` service, although the objects no longer have them,
+   * because a change of several objects has only partly arrived. `ruleSources` have no rules for what is kept.
    */
   readonly bridged?: 'Servers' | 'Whole';
   /** By `formatRealServerKey`. */
@@ -551,8 +571,8 @@ export interface DesiredState {
   readonly packetRules: PacketRules;
   readonly sysctls: SysctlProfile;
   /**
-   * Whether the director has just dropped a server's TCP reset, so that a client may be about to repeat its SYN. @default
-   * false
+   * Whether the director has just dropped a server's TCP reset, so that a client may be about to repeat its SYN.
+   * @default false
    */
   readonly hasDroppedResets?: boolean;
   /** @default none */
@@ -621,6 +641,11 @@ export interface ObservedState {
   readonly sysctls: SysctlProfile;
 }
 
+/**
+ * Why an IPVS entry changes. `Drift`: another program has changed it. `Adopted`: the director takes over an entry
+ * without its owner flag. `Quiesced`: a server gets weight 0. `Restored`: a draining server serves again.
+ * `FallbackWhileQuiesced`: the fallback flag of `mh` or `sh` is switched because of a server with weight 0.
+ */
 export type ChangeReason =
   | 'New'
   | 'Changed'
@@ -671,7 +696,10 @@ export interface ChangePlan {
   readonly sysctls: SysctlProfile;
   /** All drains after this reconcile. They must be in the state file before the changes are applied. */
   readonly drains: readonly DrainRecord[];
-  /** For the state file: the settings that differ from the defaults, by service. They outlast its object. */
+  /**
+   * For the state file: the drain settings that differ from the defaults, by service. They still apply after the
+   * VirtualService is deleted.
+   */
   readonly drainSettings: Readonly<Record<string, DrainSettings>> | undefined;
   /** The services whose connection counts must be read again, although they may have no drain. */
   readonly servicesToRecount: readonly string[];

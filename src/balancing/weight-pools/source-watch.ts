@@ -2,7 +2,10 @@ import { joinFirstEntries, metricsOf, type WeightPolicySpec } from '#api';
 import type { Problem, Reason } from '#base';
 import type { MissingInputs, UnreportedServer } from '#weight';
 
-/** The present state of everything that the weights of a pool are computed from. */
+/**
+ * The present state of everything that the weights of one VirtualService are computed from. The inherited flags, such
+ * as `connections`, are true if that input is missing.
+ */
 export interface SourceState extends MissingInputs {
   /** The number of servers that get a weight. */
   readonly servers: number;
@@ -38,16 +41,16 @@ export class SourceWatch {
   }
 
   update(state: SourceState, nowMs: number): void {
-    const next = new Map<string, number>();
+    const missingSinceMs = new Map<string, number>();
     const faults =
       state.servers === 0
         ? []
         : listFaults(state, this.#policy, (input, limitMs = missingToleranceMs) => {
             const sinceMs = this.#missingSinceMs.get(input) ?? nowMs;
-            next.set(input, sinceMs);
+            missingSinceMs.set(input, sinceMs);
             return nowMs - sinceMs >= limitMs;
           });
-    this.#missingSinceMs = next;
+    this.#missingSinceMs = missingSinceMs;
     this.#fault = faults[0] && {
       reason: faults[0].reason,
       message: faults.map(({ message }) => message).join(' '),
@@ -65,7 +68,10 @@ function listFaults(
   const faults: Problem[] = [];
   const add = (reason: Reason, message: string) => faults.push({ reason, message });
   if ((state.connections === true || countersFailure !== undefined) && hasLasted('connections'))
-    add('NoConnectionReadings', `The weights lack connection counts. ${countersFailure ?? notCounted}`);
+    add(
+      'NoConnectionReadings',
+      `The weights lack connection counts. ${countersFailure ?? notCountedMessage}`,
+    );
   const isFailing = metricsFailure !== undefined && hasLasted('metrics');
   // A source that responds again gets new time to deliver.
   const unreported = (isFailing ? [] : samples).filter(({ title, isNew, rejection }) =>
@@ -91,7 +97,8 @@ function listFaults(
   return faults;
 }
 
-const notCounted = 'No director has these servers in its kernel; check that they are programmed and healthy.';
+const notCountedMessage =
+  'No director has these servers in its kernel; check that they are programmed and healthy.';
 
 function describeUnreported(servers: readonly UnreportedServer[]): string {
   const names = joinFirstEntries(servers.map(({ title }) => title).toSorted(), 3);

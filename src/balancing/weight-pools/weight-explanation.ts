@@ -70,7 +70,7 @@ export function explainPool(
       name,
       ...(directorFailure === undefined ? {} : { failure: directorFailure }),
     })),
-    verdict: pool.basis ?? nothingYet,
+    verdict: pool.basis ?? initialBasis,
     warnings: [...(pool.fault ? [pool.fault.message] : []), ...(pool.advice?.warnings ?? [])],
     servers: [...pool.realServerKeys].flatMap((key) =>
       pool.statesOf(key).map((state) => explainServer(pool, key, state)),
@@ -104,7 +104,7 @@ function explainReason(reason: ServerState['weight']['reason']): string {
   return weightReasons[reason];
 }
 
-const nothingYet: WeightBasis = {
+const initialBasis: WeightBasis = {
   isFromLoad: false,
   reason: 'StartWeight',
   message: 'Nothing was observed yet.',

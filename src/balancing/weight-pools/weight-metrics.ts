@@ -23,7 +23,10 @@ export interface WeightMetricsOptions {
   readonly onFailure: (source: WeightSource) => void;
 }
 
-/** Sources of metrics. Metrics from the servers themselves come with the counters of directors. */
+/**
+ * The sources of load. Metrics that the servers report themselves arrive with the counters of directors, and so count
+ * as `Directors`.
+ */
 export type WeightSource = 'PodMetrics' | 'Prometheus' | 'Directors';
 
 /** metrics-server updates its values every 15 s at most. */
@@ -36,7 +39,10 @@ const maxQueryIntervalMs = 60_000;
  */
 const idleTolerance = 0.05;
 
-/** Reads each source of metrics at its own interval. Never sends the same request twice at the same time. */
+/**
+ * Reads each source of metrics at its own interval, for the pools (the servers of one VirtualService each) that use it.
+ * Never sends the same request twice at the same time.
+ */
 export class WeightMetrics {
   readonly #options: WeightMetricsOptions;
   readonly #podMetrics: PodMetricsClient | undefined;
@@ -55,7 +61,7 @@ export class WeightMetrics {
     const namespaces = new Map<string, WeightPool[]>();
     for (const pool of pools.filter((candidate) => sourceOf(candidate) === 'PodMetrics')) {
       const podNamespaces = namespacesOf(pool);
-      if (podNamespaces.size === 0 && servingOf(pool).length > 0)
+      if (podNamespaces.size === 0 && listServingServers(pool).length > 0)
         pool.observeMetricsFailure(
           'PodMetrics knows only pods, and no server is one; use the source Prometheus or Endpoint',
         );
@@ -78,9 +84,10 @@ export class WeightMetrics {
       keys.add(key);
       const { prometheus } = spec;
       const windowMs = prometheus.windowSeconds * 1000;
-      // Without usable samples, as at the start, waiting a whole window would delay the first weights.
-      const wantedMs = pool.advice?.isPanic === true ? 0 : windowMs;
-      const intervalMs = Math.min(maxQueryIntervalMs, Math.max(minQueryIntervalMs, wantedMs));
+      // `isPanic` means that most servers lack fresh samples, as at the start. Waiting a whole window would then delay
+      // the first weights.
+      const preferredIntervalMs = pool.advice?.isPanic === true ? 0 : windowMs;
+      const intervalMs = Math.min(maxQueryIntervalMs, Math.max(minQueryIntervalMs, preferredIntervalMs));
       this.#requestIfDue('Prometheus', key, intervalMs, [pool], () => this.#query(pool, prometheus));
     }
     for (const key of this.#lastRequestMs.keys()) if (!keys.has(key)) this.#forget(key);
@@ -175,13 +182,13 @@ function sourceOf(pool: WeightPool): string | undefined {
   return metricsOf(pool.spec.weightPolicy)?.source;
 }
 
-function servingOf(pool: WeightPool): readonly PoolServer[] {
+function listServingServers(pool: WeightPool): readonly PoolServer[] {
   return [...pool.servers].filter(({ isServing }) => isServing);
 }
 
 /** The namespaces of a pool's serving pods. Behind a Gateway, they may differ from its own. */
 function namespacesOf(pool: WeightPool): ReadonlySet<string> {
-  return new Set(servingOf(pool).flatMap(({ podNamespace }) => podNamespace ?? []));
+  return new Set(listServingServers(pool).flatMap(({ podNamespace }) => podNamespace ?? []));
 }
 
 /**
@@ -250,22 +257,22 @@ function matchSamples(
   const isByContainer = [...byServer.values()].some(
     (serverSamples) => new Set(serverSamples.map(({ labels }) => labels['container'])).size > 1,
   );
-  let missing: string | undefined;
+  let missingContainer: string | undefined;
   const matched: MetricSample[] = [];
   for (const [{ name, resources }, serverSamples] of byServer) {
     const container = isByContainer ? resources?.container : undefined;
     const [sample, ...others] = serverSamples.filter(
       ({ labels }) => container === undefined || labels['container'] === container,
     );
-    if (sample === undefined) missing = container;
+    if (sample === undefined) missingContainer = container;
     else if (others.length === 0) matched.push(toMetricSample(name, sample, spec));
   }
   if (matched.length > 0) return matched;
   throw loadError(
     'Prometheus',
-    missing === undefined
+    missingContainer === undefined
       ? 'has several samples for each server; select container!="" and sum by (namespace, pod, container), or average hosts by (instance)'
-      : `has samples of these pods, but none of the container ${missing}; correct the query or weightPolicy.container`,
+      : `has samples of these pods, but none of the container ${missingContainer}; correct the query or weightPolicy.container`,
   );
 }
 

@@ -32,13 +32,16 @@ export interface PoolServer {
   readonly isServing: boolean;
   /** The weight in the RealServer. */
   readonly configuredWeight: number;
-  /** This server's share of the configured weight, in the same unit. */
+  /**
+   * The weight before any load is known: the configured one, or this server's part of it if its RealServer has
+   * `weightOf: Group`.
+   */
   readonly startWeight: number;
   /** The name of its RealServer, if that has `weightOf: Group`. */
   readonly group?: string;
-  /** The weight in its slice, if there is one. */
+  /** The computed weight that its RealServerSlice has, if any. */
   readonly storedWeight: number | undefined;
-  /** Whether it is already in a slice, so that directors have it. */
+  /** Whether it is already in a RealServerSlice, so that directors have it. */
   readonly isKnown: boolean;
   /** Whether its address is that of a node, which other pods may use too. */
   readonly isShared: boolean;
@@ -76,14 +79,14 @@ export class WeightPool {
   #advice: WeightAdvice | undefined;
   #failure: string | undefined;
   #countersFailure: string | undefined;
-  readonly #sources: SourceWatch;
+  readonly #sourceWatch: SourceWatch;
   #countsWholePods = false;
 
   constructor(key: string, spec: VirtualServiceSpec, nowMs: number) {
     this.key = key;
     this.#spec = spec;
     this.createdMs = nowMs;
-    this.#sources = new SourceWatch(spec.weightPolicy);
+    this.#sourceWatch = new SourceWatch(spec.weightPolicy);
     this.#controller = createWeightController({
       scheduler: spec.scheduler,
       policy: weightPolicyOf(spec),
@@ -128,8 +131,9 @@ export class WeightPool {
     }
     this.#byAddress.clear();
     for (const server of [...this.#servers.values()].flat()) {
-      const known = this.#byAddress.get(server.address);
-      if (known === undefined || rankOf(server) >= rankOf(known)) this.#byAddress.set(server.address, server);
+      const otherEntry = this.#byAddress.get(server.address);
+      if (otherEntry === undefined || rankOf(server) >= rankOf(otherEntry))
+        this.#byAddress.set(server.address, server);
     }
     this.#updateServers();
     return true;
@@ -176,19 +180,19 @@ export class WeightPool {
 
   /** What is wrong with the sources of load, and what to do. */
   get fault(): Problem | undefined {
-    return this.#sources.fault;
+    return this.#sourceWatch.fault;
   }
 
   /** Whether the pool is too new to tell if its missing inputs are only late. */
   awaitsSources(nowMs: number): boolean {
-    return !this.#sources.isComplete && nowMs - this.createdMs < 2 * firstSampleMs;
+    return !this.#sourceWatch.isComplete && nowMs - this.createdMs < 2 * firstSampleMs;
   }
 
   tick(nowMs: number): WeightAdvice {
     this.#advice = this.#controller.tick(nowMs);
     const { missing, weights } = this.#advice;
     const failures = { metricsFailure: this.#failure, countersFailure: this.#countersFailure };
-    this.#sources.update({ ...missing, ...failures, servers: weights.size }, nowMs);
+    this.#sourceWatch.update({ ...missing, ...failures, servers: weights.size }, nowMs);
     return this.#advice;
   }
 
@@ -285,9 +289,9 @@ export class WeightPool {
   #updateServers(): void {
     const servers = new Map<string, WeightedRealServer>();
     for (const server of this.#byAddress.values()) {
-      const known = servers.get(server.name);
+      const otherEntry = servers.get(server.name);
       // If a pod has several addresses, one that serves decides.
-      if (known === undefined || (known.state !== 'Serving' && server.isServing))
+      if (otherEntry === undefined || (otherEntry.state !== 'Serving' && server.isServing))
         servers.set(server.name, this.#describe(server));
     }
     this.#controller.observeRealServers([...servers.values()]);
@@ -322,5 +326,6 @@ export class WeightPool {
  */
 function rankOf({ isServing, startWeight, resources }: PoolServer): number {
   if (!isServing || startWeight === 0) return 0;
+  // `isDefault` is false for a container that is not the pod's default one.
   return resources?.isDefault === false ? 1 : 2;
 }

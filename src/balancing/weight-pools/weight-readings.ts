@@ -2,16 +2,16 @@ import type { CountersReport } from '#load-sources';
 import type { ConnectionReading, MetricSample } from '#weight';
 import type { WeightPool } from './weight-pool.ts';
 
-/** The pools that contain an address. */
+/** For each server address, the weight pools (one for each VirtualService) that contain it. */
 export type PoolsByAddress = ReadonlyMap<string, readonly WeightPool[]>;
 
 export function indexPools(pools: Iterable<WeightPool>): PoolsByAddress {
   const index = new Map<string, WeightPool[]>();
   for (const pool of pools) {
     for (const address of pool.addresses.keys()) {
-      const known = index.get(address);
-      if (known === undefined) index.set(address, [pool]);
-      else known.push(pool);
+      const poolsOfAddress = index.get(address);
+      if (poolsOfAddress === undefined) index.set(address, [pool]);
+      else poolsOfAddress.push(pool);
     }
   }
   return index;

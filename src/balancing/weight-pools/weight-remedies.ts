@@ -9,8 +9,8 @@ interface Server {
 }
 
 /**
- * Adds to the status message of the weights what `weight` cannot know: which container of a pod counts, and what a user
- * can change.
+ * Adds to the status message of the weights (`basis`) what the `weight` module cannot know: which container of a pod
+ * counts, and what a user can change.
  */
 export function withRemedies(
   advice: WeightAdvice,
@@ -43,6 +43,7 @@ function remedyOf(
   if (reason === 'SlowerThanBefore') return 'If this repeats, use the policy Static or CPULimit.';
   const metrics = metricsOf(policy);
   if (metrics === undefined || reason === 'NoConnectionReadings') return undefined;
+  // `isPanic` means that most servers lack fresh metrics.
   if (isPanic && metrics.endpoint !== undefined)
     return `Check that the servers report on port ${metrics.endpoint.port}; the log of a director has the errors.`;
   const isMeasured = [...weights.values()].every(({ metricAgeMs }) => metricAgeMs !== undefined);
@@ -77,15 +78,16 @@ function describeContainer(
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],
 ): string | undefined {
-  const wanted = policy?.container;
-  const counted = new Set(
+  const chosenContainer = policy?.container;
+  const measuredContainers = new Set(
     servers.flatMap(({ resources }) =>
+      // `isDefault` is set only if the pod has several containers.
       resources?.isDefault === undefined ? [] : (resources.container ?? []),
     ),
   );
-  const [other] = [...counted].filter((name) => name !== wanted).toSorted();
-  if (other === undefined) return undefined;
-  return wanted === undefined
-    ? `In pods with several containers, ${other} counts; weightPolicy.container chooses another.`
-    : `Some pods have no container ${wanted}, so ${other} counts; correct weightPolicy.container.`;
+  const [otherContainer] = [...measuredContainers].filter((name) => name !== chosenContainer).toSorted();
+  if (otherContainer === undefined) return undefined;
+  return chosenContainer === undefined
+    ? `In pods with several containers, ${otherContainer} counts; weightPolicy.container chooses another.`
+    : `Some pods have no container ${chosenContainer}, so ${otherContainer} counts; correct weightPolicy.container.`;
 }

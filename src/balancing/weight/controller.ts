@@ -21,16 +21,17 @@ import type {
 } from './types.ts';
 
 /**
- * The weights of one virtual service. Deterministic: the same calls give the same weights.
+ * Creates the state machine that computes the weights of one virtual service. Deterministic: the same calls give the
+ * same weights.
  *
  * @example
- *   const controller = createWeightController({ scheduler: 'wlc', policy: { type: 'CapacityEstimate' } });
- *   controller.observeRealServers([{ name: 'a', cpuLimitCores: 2 }, { name: 'b', cpuLimitCores: 1 }]);
- *   // every second:
- *   controller.observeConnections([{ realServer: 'a', director: 'n1', atMs, totalConnections, activeConnections }]);
- *   // whenever there are some, repetitions included:
- *   controller.observeMetrics([{ realServer: 'a', timestampMs, windowMs: 15_000, cpuCores: 1.2 }]);
- *   const { weights } = controller.tick(nowMs);
+ * const controller = createWeightController({ scheduler: 'wlc', policy: { type: 'CapacityEstimate' } });
+ * controller.observeRealServers([{ name: 'a', cpuLimitCores: 2 }, { name: 'b', cpuLimitCores: 1 }]);
+ * // every second:
+ * controller.observeConnections([{ realServer: 'a', director: 'n1', atMs, totalConnections, activeConnections }]);
+ * // whenever there are some, repetitions included:
+ * controller.observeMetrics([{ realServer: 'a', timestampMs, windowMs: 15_000, cpuCores: 1.2 }]);
+ * const { weights } = controller.tick(nowMs);
  */
 export function createWeightController(options: WeightControllerOptions): WeightController {
   return new Controller(options);
@@ -39,9 +40,10 @@ export function createWeightController(options: WeightControllerOptions): Weight
 class Controller implements WeightController {
   readonly #options: WeightControllerOptions;
   readonly #engine: PolicyEngine;
+  /** The servers that get an advised weight, by name. Each has a `trace` with the numbers behind its last weight. */
   readonly #members = new Map<string, PoolMember>();
   /** Known servers that get no advice, and why. */
-  readonly #absent = new Map<string, string>();
+  readonly #reasonsWithoutAdvice = new Map<string, string>();
   #nowMs = -Infinity;
   #lastStepMs: number | undefined;
   #isPoolChanged = true;
@@ -57,11 +59,11 @@ class Controller implements WeightController {
 
   observeRealServers(servers: readonly WeightedRealServer[]): void {
     const serving = new Set<string>();
-    this.#absent.clear();
+    this.#reasonsWithoutAdvice.clear();
     for (const server of servers) {
       const blocker = whyNoAdvice(server);
       if (blocker !== undefined) {
-        this.#absent.set(server.name, blocker);
+        this.#reasonsWithoutAdvice.set(server.name, blocker);
         continue;
       }
       serving.add(server.name);
@@ -90,7 +92,7 @@ class Controller implements WeightController {
       if (member === undefined) continue;
       const isOwn = reading.virtualService === undefined || reading.virtualService === ownService;
       // Another virtual service may use a different health check.
-      if (isOwn) member.responses.add(reading);
+      if (isOwn) member.checkTimes.add(reading);
       if (member.connections.add(reading, isOwn)) continue;
       member.badReadings++;
       if (member.pendingRejections.length < maxPendingRejections)
@@ -100,7 +102,7 @@ class Controller implements WeightController {
 
   observeMetrics(samples: readonly MetricSample[]): void {
     if (samples.length > 0) this.#metricsFailure = undefined;
-    for (const sample of samples) this.#members.get(sample.realServer)?.intake.offer(sample);
+    for (const sample of samples) this.#members.get(sample.realServer)?.metricIntake.offer(sample);
   }
 
   observeMetricsFailure(message: string): void {
@@ -123,6 +125,8 @@ class Controller implements WeightController {
     const elapsedMs = nowMs - (this.#lastStepMs ?? nowMs);
     const { policy, scheduler } = this.#options;
     const groups = listGroups(members);
+    // `base` says what a configured weight means: the weight to start from (`Prior`), or a fixed factor on the computed
+    // one (`Policy`). A share is a weight relative to the mean of all servers.
     const base = 'base' in policy ? policy.base : undefined;
     const shares = computeStartShares(
       members.map(({ server }) => server),
@@ -147,7 +151,7 @@ class Controller implements WeightController {
   explain(realServer: string): WeightExplanation | undefined {
     const member = this.#members.get(realServer);
     if (member !== undefined) return explainMember(member, this.#options.policy.type);
-    const blocker = this.#absent.get(realServer);
+    const blocker = this.#reasonsWithoutAdvice.get(realServer);
     return blocker === undefined ? undefined : explainAbsent(realServer, blocker);
   }
 
@@ -168,6 +172,8 @@ class Controller implements WeightController {
         isChanged,
         reason: trace.reason,
         capacityEstimate: trace.estimate,
+        // `drain` and `backoff` lower the weight during and after a backlog, and `confirmed` lowers it for slow
+        // responses.
         inFlightFactor: trace.drain * trace.backoff * trace.confirmed,
         metricAgeMs: trace.metricAgeMs,
       });
@@ -203,12 +209,13 @@ class Controller implements WeightController {
 
   #warnings(members: readonly PoolMember[]): readonly string[] {
     const { scheduler, policy } = this.#options;
+    // Only `wrr` reads a weight as a number of turns in a round.
     if (schedulerTraits(scheduler)?.weight !== 'Turns' || policy.type === 'Static') return [];
-    const perSecond = members.reduce((sum, { trace }) => sum + trace.arrivalsPerSecond, 0);
-    const round = members.reduce((sum, { advisedWeight = 0 }) => sum + advisedWeight, 0);
-    if (perSecond === 0 || round / perSecond <= maxRoundSeconds) return [];
+    const arrivalsPerSecond = members.reduce((sum, { trace }) => sum + trace.arrivalsPerSecond, 0);
+    const connectionsPerRound = members.reduce((sum, { advisedWeight = 0 }) => sum + advisedWeight, 0);
+    if (arrivalsPerSecond === 0 || connectionsPerRound / arrivalsPerSecond <= maxRoundSeconds) return [];
     return [
-      `One round of wrr takes ${(round / perSecond).toFixed(1)} s at this rate of connections, and within a round ` +
+      `One round of wrr takes ${(connectionsPerRound / arrivalsPerSecond).toFixed(1)} s at this rate of connections, and within a round ` +
         'shares are uneven. Use wlc for low traffic.',
     ];
   }

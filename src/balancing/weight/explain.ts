@@ -4,7 +4,10 @@ import type { WeightPolicy } from './policy.ts';
 import type { ExplanationStep, WeightExplanation } from './types.ts';
 import { weightReasons } from './shares/weight-reasons.ts';
 
-/** Explains a weight to users: its inputs and steps, in the order of the computation. */
+/**
+ * Explains a weight to users: its inputs and steps, in the order of the computation. The member's `trace` has the
+ * numbers from the last computation, and a share is a weight relative to the mean of all servers.
+ */
 export function explainMember(member: PoolMember, type: WeightPolicy['type']): WeightExplanation {
   const { trace, advisedWeight, weightInGroup, server } = member;
   const steps: ExplanationStep[] = [];

@@ -23,7 +23,10 @@ export interface BasePolicy {
   readonly maxPercent?: number;
 }
 
-/** Completed connections per used CPU, from pod metrics, corrected by the backlog. The recommended policy. */
+/**
+ * Estimates the capacity of each server as its completed connections per used CPU, from pod metrics, and lowers the
+ * weight while it has a backlog. The recommended policy.
+ */
 export interface CapacityEstimatePolicy extends BasePolicy {
   readonly type: 'CapacityEstimate';
 }
@@ -33,7 +36,10 @@ export interface InFlightPolicy extends BasePolicy {
   readonly type: 'InFlight';
 }
 
-/** The shares of the inputs in the aggregate load. They are divided by their sum. */
+/**
+ * The coefficients of the inputs in the aggregate load, which the authors of LVS call R1 to R6. They are divided by
+ * their sum.
+ */
 export interface LoadShares {
   /** R1: new connections in the period, relative to the mean of the pool. @default 0.1 */
   readonly input: number;
@@ -53,7 +59,7 @@ export interface LoadShares {
 export interface LvsDynamicFeedbackPolicy {
   readonly type: 'LVSDynamicFeedback';
   readonly shares?: Partial<LoadShares>;
-  /** A: the gain. @default 5 */
+  /** The gain, `A` in the formula. @default 5 */
   readonly gain?: number;
   /** The aggregate load at which a weight stays. @default 0.95 */
   readonly target?: number;
@@ -89,5 +95,6 @@ export function completeLoadShares(shares: Partial<LoadShares> = {}): LoadShares
  * short enough to avoid bursts. The other schedulers compare ratios, so their weights can be finer.
  */
 export function meanEffectiveWeight(scheduler: string): number {
+  // Only `wrr` reads a weight as a number of turns in a round.
   return schedulerTraits(scheduler)?.weight === 'Turns' ? 10 : 100;
 }

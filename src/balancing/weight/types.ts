@@ -2,9 +2,10 @@ import type { SchedulerName } from '#api';
 import type { WeightPolicy } from './policy.ts';
 
 /**
- * The inputs and outputs of a WeightController. Times are milliseconds on the clock that `tick` is called with. The
- * caller must convert remote timestamps to it, except for metric timestamps, which are validated here. CPU is in cores.
- * Names of real servers and directors are arbitrary, but must be the same in every call.
+ * The inputs and outputs of a WeightController, which computes the weights of the real servers of one virtual service
+ * (a pool) from their load. Times are milliseconds on the clock that `tick` is called with. The caller must convert
+ * remote timestamps to it, except for metric timestamps, which are validated here. CPU is in cores. Names of real
+ * servers and directors are arbitrary, but must be the same in every call.
  */
 export interface WeightControllerOptions {
   readonly scheduler: SchedulerName;
@@ -84,7 +85,10 @@ export interface MetricSample {
   /** The end of the window, as in metrics.k8s.io, on the clock of the source. */
   readonly timestampMs: number;
   readonly windowMs: number;
-  /** Mean cores used in the window. Without limits, it is compared with the base weights. */
+  /**
+   * Mean cores used in the window. Without CPU limits, it is compared with the start weights, which apply before any
+   * load is known.
+   */
   readonly cpuCores?: number;
   /** The used fraction of the server's own capacity, where 1 is full. Takes precedence over `cpuCores`. */
   readonly utilisation?: number;
@@ -122,7 +126,7 @@ export interface ServerAdvice {
   /** Whether it differs enough from the current weight to be written. */
   readonly isChanged: boolean;
   readonly reason: WeightReason;
-  /** Completions per unit of CPU, relative to the mean of the pool; undefined until learnt. */
+  /** Completed connections per unit of CPU, relative to the mean of the pool; undefined until learnt. */
   readonly capacityEstimate: number | undefined;
   /** The factor applied to the weight for a backlog or slow responses; 1 has no effect. */
   readonly inFlightFactor: number;
@@ -130,14 +134,14 @@ export interface ServerAdvice {
   readonly metricAgeMs: number | undefined;
 }
 
-/** The condition WeightsFromLoad, for a status. */
+/** Whether the weights follow the load, and why. It becomes the condition `WeightsFromLoad` of a status. */
 export interface WeightBasis {
   readonly isFromLoad: boolean;
   readonly reason: WeightReason;
   readonly message: string;
 }
 
-/** The inputs that the policy needs and does not have now. */
+/** The inputs that the policy needs and does not have now. A flag is true if that input is missing. */
 export interface MissingInputs {
   readonly connections?: boolean;
   readonly responseTimes?: boolean;

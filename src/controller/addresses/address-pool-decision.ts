@@ -56,7 +56,7 @@ export function describePools(
   const list = Object.entries(records).map(([ip, { pool, holders }]) => {
     const activeHolders = holders.filter(({ releasedAt }) => releasedAt === undefined);
     const [holderOutsidePools] = activeHolders.filter(
-      ({ namespace }) => pools.holding(ip as IpAddress, namespace) === undefined,
+      ({ namespace }) => pools.findAdmittingPool(ip as IpAddress, namespace) === undefined,
     );
     return {
       ip: ip as IpAddress,

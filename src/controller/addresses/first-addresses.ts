@@ -320,7 +320,7 @@ class FirstAddressChooser {
    */
   #awaitRestore({ key, isRestored, createdAt, assigned, namespace }: AddressOwner): void {
     const { view, pools, nowMs } = this.#input;
-    const lacksPool = assigned.some((ip) => pools.holding(ip, namespace) === undefined);
+    const lacksPool = assigned.some((ip) => pools.findAdmittingPool(ip, namespace) === undefined);
     const starts = [
       ...(isRestored && assigned.length === 0 ? [[createdAt, recordWaitMs] as const] : []),
       ...(lacksPool

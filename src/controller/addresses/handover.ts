@@ -38,7 +38,8 @@ export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
     const { namespace, name } = resource.metadata;
     const record = changed[ip] ?? records[ip];
     const [first, ...others] = predecessors(resource, ip);
-    if (record === undefined || first === undefined || pools.holding(ip, namespace) === undefined) continue;
+    if (record === undefined || first === undefined || pools.findAdmittingPool(ip, namespace) === undefined)
+      continue;
     const isHolder = record.holders.some((holder) => holder.namespace === namespace && holder.name === name);
     const { ports, releasedAt = formatTime(nowMs) } = first;
     const holders = record.holders

@@ -50,7 +50,7 @@ export class OwnerClaims {
   }
 
   isAdmitted({ namespace }: AddressOwner, ip: IpAddress): boolean {
-    return this.#pools.holding(ip, namespace) !== undefined;
+    return this.#pools.findAdmittingPool(ip, namespace) !== undefined;
   }
 
   /**

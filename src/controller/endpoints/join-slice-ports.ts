@@ -1,6 +1,6 @@
 import type { RealServerResource, RealServerSliceSpec } from '#api';
 import type { EndpointPort, EndpointSliceRecord, ServicePort } from '#cluster';
-import { isGenerated } from '#plan';
+import { isGatewayServer } from '#plan';
 
 export type SlicePort = RealServerSliceSpec['ports'][number];
 
@@ -45,7 +45,7 @@ export function joinSlicePorts(
       ({ name, protocol }) =>
         name === '' && virtualPorts.some((virtualPort) => virtualPort.protocol === protocol),
     ) ?? {};
-  return port === undefined || isGenerated(realServer) ? undefined : [{ port }];
+  return port === undefined || isGatewayServer(realServer) ? undefined : [{ port }];
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Endpoint, RealServerResource, VirtualServiceSpec } from '#api';
 import { formatTime, type Clock } from '#base';
-import { isGenerated, maxEditMs, stateOfPod } from '#plan';
+import { isGatewayServer, maxEditMs, stateOfPod } from '#plan';
 import type { EndpointLookup, Resolution } from './resolve-endpoints.ts';
 import { storedEntry, type SliceEntry, type StoredSlice } from './slice-writes.ts';
 import { effectivePorts } from './virtual-service-needs.ts';
@@ -57,7 +57,7 @@ function listWithUnmatchedPorts(
   if (spec.serviceRef === undefined || spec.ports.length > 0) return [];
   // The RealServer of a Gateway's route names its Service port itself, so it is edited in one write and nothing needs
   // to linger.
-  if (isGenerated(realServer) && spec.serviceRef.port !== undefined) return [];
+  if (isGatewayServer(realServer) && spec.serviceRef.port !== undefined) return [];
   const wanted = effectivePorts(lookup.virtualService, spec)?.length ?? 0;
   const joined = new Map(found.map((entry) => [entry.address, entry]));
   const withoutPort = new Set(

@@ -4,7 +4,7 @@
 import { emptyMap } from '#base';
 import { firstCheckState, type CheckState } from '#health/pure';
 import type { IpvsTable, RealServerKey } from '#ipvs';
-import { formatEntry, isNatServer, mayAvoidRefusing, takeOutRefusing, type DesiredState } from '#plan';
+import { formatEntry, isNatServer, canTakeOutRefusing, takeOutRefusing, type DesiredState } from '#plan';
 import { maxProbedPorts, portProbeMs, toReply, type ClosedPortsOptions } from './closed-ports.ts';
 import { DirectorHealth, createFixedChecker } from './director-health.ts';
 
@@ -54,7 +54,7 @@ export async function findRefusingServers(
   const servers = new Map<string, RealServerKey>();
   for (const [key, service] of declared.services) {
     const observed = [...(table.get(key)?.realServers ?? [])];
-    if (!mayAvoidRefusing(service, declared) || observed.every(([, { config }]) => config.weight === 0))
+    if (!canTakeOutRefusing(service, declared) || observed.every(([, { config }]) => config.weight === 0))
       continue;
     for (const [name, { config }] of observed) {
       const server = config.weight === 0 ? service.realServers.get(name) : undefined;

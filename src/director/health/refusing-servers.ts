@@ -12,7 +12,7 @@ import { hasTrait } from '#host-network';
 import { formatRealServerKey, formatVirtualServiceKey, type RealServerKey } from '#ipvs';
 import {
   isNatServer,
-  mayAvoidRefusing,
+  canTakeOutRefusing,
   takeOutRefusing,
   type DesiredState,
   type DesiredVirtualService,
@@ -68,7 +68,7 @@ export class RefusingServers {
         const desired = this.#desired;
         return (
           desired !== undefined &&
-          listServices(server, desired).some((service) => mayAvoidRefusing(service, desired))
+          listServices(server, desired).some((service) => canTakeOutRefusing(service, desired))
         );
       },
       onChange: (name, refusal) => {
@@ -132,7 +132,7 @@ export class RefusingServers {
     const services = serviceAtSource ? [serviceAtSource] : listServices(server, desired);
     const takingOut = this.#takeOutIfClosed(
       server,
-      services.filter((service) => mayAvoidRefusing(service, desired)),
+      services.filter((service) => canTakeOutRefusing(service, desired)),
     );
     // A reset does not show which service it belongs to. It may be any service that has a connection to the server,
     // active or inactive: IPVS counts a handshake as active (tcp_state_active), and as inactive once it has seen the
@@ -145,7 +145,7 @@ export class RefusingServers {
     // Resets are dropped only if every service with connections to the server may take it out, and this host holds one
     // of the VIPs. With FTP on this host, `expire_nodest_conn` stays 0, so a repeated SYN would get the same server.
     const isSafeToDrop =
-      services.every((service) => mayAvoidRefusing(service, desired) || isIdle(service)) &&
+      services.every((service) => canTakeOutRefusing(service, desired) || isIdle(service)) &&
       services.some(({ key }) => key.kind === 'address' && isOwnAddress(key.vip)) &&
       packetRules !== undefined &&
       !hasTrait(packetRules, 'ftp');

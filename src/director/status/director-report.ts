@@ -11,7 +11,7 @@ import {
 } from '#api';
 import { compareIpAddresses, formatTime, type IpAddress } from '#base';
 import { isOwnAddress, withdrawnVipDevice } from '#host-network';
-import { findDirectServer } from '#plan';
+import { findDirectReturnFacts } from '#plan';
 import type { ObservedVersions, ProblemStatus } from '../source/desired-source.ts';
 import type { KernelFacts } from '../host/host-state.ts';
 import { isWorse } from '../health/describe-degradation.ts';
@@ -244,7 +244,7 @@ function listAddressesInUse({
       ip: conflict.ip,
       hardwareAddress: conflict.hardwareAddress,
       bound: conflict.isHeld,
-      ...findDirectServer(desired, conflict),
+      ...findDirectReturnFacts(desired, conflict),
     })),
     ...routers.map((ip) => ({ ip, bound: false })),
   ];

@@ -62,13 +62,14 @@ export function toCheckStart({ isUp, isProven, reason, sinceMs }: CheckState): C
 }
 
 /**
- * The state after one more probe. A void probe changes nothing and does not interrupt a sequence. A new server comes
- * up with its first success; one that went down has to pass `successThreshold` times.
+ * The state after one more probe. A void probe, which has failed for a cause on this host, changes nothing and does not
+ * interrupt a sequence. A new server comes up with its first success; one that went down has to pass `successThreshold`
+ * times.
  */
 export function nextCheckState(
   checkState: CheckState,
   outcome: ProbeOutcome,
-  policy: Thresholds,
+  thresholds: Thresholds,
   nowMs: number,
 ): CheckState {
   switch (outcome.kind) {
@@ -76,7 +77,7 @@ export function nextCheckState(
       return checkState;
     case 'passed':
       return withWeight(
-        checkState.isUp ? confirmUp(checkState) : comeUp(checkState, policy, nowMs),
+        checkState.isUp ? confirmUp(checkState) : comeUp(checkState, thresholds, nowMs),
         outcome.weight,
       );
     case 'failed':
@@ -84,7 +85,9 @@ export function nextCheckState(
       // resolution fails. The first reason is kept, because each change would be reported.
       if (!checkState.isUp && checkState.reason === 'HostUnreachable' && outcome.reason === 'ConnectTimeout')
         return confirmDown(checkState, { ...outcome, reason: checkState.reason });
-      return checkState.isUp ? goDown(checkState, outcome, policy, nowMs) : confirmDown(checkState, outcome);
+      return checkState.isUp
+        ? goDown(checkState, outcome, thresholds, nowMs)
+        : confirmDown(checkState, outcome);
   }
 }
 

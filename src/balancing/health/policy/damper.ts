@@ -3,14 +3,14 @@ import type { RampReading } from './ramp-server.ts';
 import type { RampedWeights, Weights } from './ramp.ts';
 
 /**
- * The level of a server that has its full weight. A weight is lowered in tenths, because finer steps would make the
+ * The level of a server that has its full weight. A level is a weight in tenths, because finer steps would make the
  * cycle of `wrr` long, and a server would get its connections in bursts.
  */
 const fullLevel = 10;
 /**
- * A backlog is measured over the last `keptReadings`. After a server joins, the first `skippedReadings` are dropped,
- * because it is still filling up with its usual requests. Up to `fewReadings`, the history is too short to show how far
- * a count swings by chance.
+ * A backlog is measured over the last `keptReadings` of the connection counts. After a server joins, the first
+ * `skippedReadings` are dropped, because it is still filling up with its usual requests. Up to `fewReadings`, the
+ * history is too short to show how far a count swings by chance.
  */
 const [keptReadings, skippedReadings, fewReadings] = [20, 2, 5];
 /**
@@ -46,6 +46,7 @@ export class Damper {
   /** Each server's current weight, in tenths of its full weight. */
   #levels: Weights = new Map();
   #readingsSinceJoin = 0;
+  /** The sum of all connections that the servers had ever got when the levels last changed. */
   #totalAtChange = 0;
 
   /** @param inherited the weights that an earlier process has left in the kernel */
@@ -55,14 +56,15 @@ export class Damper {
   }
 
   /**
-   * Takes a reading of the servers with a weight above 0. @returns undefined if their configured weights apply
-   * unchanged
+   * Takes a reading of the servers with a weight above 0.
+   * @returns undefined if their configured weights apply unchanged
    */
   step(readings: ReadonlyMap<string, RampReading>): RampedWeights | undefined {
-    const all = [...readings.values()];
-    const commonWeight = all[0]?.weight ?? 0;
-    if (all.some(({ weight }) => weight !== commonWeight)) return undefined;
-    const sum = (key: keyof RampReading): number => all.reduce((sum, reading) => sum + reading[key], 0);
+    const allReadings = [...readings.values()];
+    const commonWeight = allReadings[0]?.weight ?? 0;
+    if (allReadings.some(({ weight }) => weight !== commonWeight)) return undefined;
+    const sum = (key: keyof RampReading): number =>
+      allReadings.reduce((sum, reading) => sum + reading[key], 0);
     const hasNewServer = [...readings.keys()].some((name) => !this.#levels.has(name));
     this.#readingsSinceJoin = hasNewServer ? 1 : this.#readingsSinceJoin + 1;
     // The kernel counts a closed connection for two minutes. Where most last far longer, a rising count is no backlog.
@@ -77,7 +79,7 @@ export class Damper {
     );
     // Each change of a weight restarts the cycle of `wrr`. So weights change only after a full cycle, or the last
     // servers would get no connections.
-    const hasCompletedCycle = Math.abs(sum('total') - this.#totalAtChange) >= all.length;
+    const hasCompletedCycle = Math.abs(sum('total') - this.#totalAtChange) >= allReadings.length;
     const mayChange =
       hasCompletedCycle || hasNewServer || levels.size < this.#levels.size || !isLowered(levels);
     if (mayChange && !isSameMap(levels, this.#levels))
@@ -100,13 +102,21 @@ export class Damper {
       return { openHistory, floor, fall: deepestFall(openHistory), backlog: open - floor };
     });
     this.#openHistory = mapValues(servers, ({ openHistory }) => openHistory);
-    const sort = (key: 'fall' | 'backlog' | 'floor'): readonly number[] =>
+    const sortedValues = (key: 'fall' | 'backlog' | 'floor'): readonly number[] =>
       [...servers.values()].map((server) => server[key]).sort((a, b) => a - b);
-    const [backlogs, lower, upper] = [sort('backlog'), (servers.size - 1) >> 1, servers.size >> 1];
-    const usualBacklog = ((backlogs[lower] ?? 0) + (backlogs[upper] ?? 0)) / 2;
-    const floors = sort('floor');
+    const [backlogs, lowerMiddle, upperMiddle] = [
+      sortedValues('backlog'),
+      (servers.size - 1) >> 1,
+      servers.size >> 1,
+    ];
+    const usualBacklog = ((backlogs[lowerMiddle] ?? 0) + (backlogs[upperMiddle] ?? 0)) / 2;
+    const floors = sortedValues('floor');
     const [lowestFloor, drift] = [floors[0] ?? 0, idleDrift * (floors.at(-1) ?? 0)];
-    const tolerance = Math.max(minTolerance, drift, 1.25 * usualBacklog + (sort('fall')[lower] ?? 0) / 2);
+    const tolerance = Math.max(
+      minTolerance,
+      drift,
+      1.25 * usualBacklog + (sortedValues('fall')[lowerMiddle] ?? 0) / 2,
+    );
     return mapValues(servers, ({ floor, fall, backlog }) => {
       // With n requests in flight, a count swings by about 3√n. The median drop in `tolerance` does not show that if
       // most servers fail at once, so each server also gets its own allowance.

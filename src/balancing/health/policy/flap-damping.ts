@@ -27,20 +27,20 @@ export function newFlapHistory(isUp: boolean): FlapHistory {
 /** The damped state for a check state. Calling it again with the same check state changes nothing. */
 export function dampCheckState(history: FlapHistory, checkIsUp: boolean, nowMs: number): DampedState {
   if (checkIsUp === history.isUp) return { history, isUp: checkIsUp, heldUntilMs: undefined };
-  const recent = history.fallsMs.filter((fall) => nowMs - fall < memoryMs);
+  const recentFallsMs = history.fallsMs.filter((fall) => nowMs - fall < memoryMs);
   if (!checkIsUp) {
     // Two entries are enough to detect flapping and to know when the server last went down.
-    const fallsMs = [...recent, nowMs].slice(-2);
+    const fallsMs = [...recentFallsMs, nowMs].slice(-2);
     return { history: { fallsMs, isUp: false }, isUp: false, heldUntilMs: undefined };
   }
-  const lastFall = recent.at(-1);
-  const heldUntilMs = recent.length < 2 || lastFall === undefined ? undefined : lastFall + minDownMs;
+  const lastFall = recentFallsMs.at(-1);
+  const heldUntilMs = recentFallsMs.length < 2 || lastFall === undefined ? undefined : lastFall + minDownMs;
   return heldUntilMs !== undefined && nowMs < heldUntilMs
     ? { history, isUp: false, heldUntilMs }
-    : { history: { fallsMs: recent, isUp: true }, isUp: true, heldUntilMs: undefined };
+    : { history: { fallsMs: recentFallsMs, isUp: true }, isUp: true, heldUntilMs: undefined };
 }
 
-/** The state of a server that was held down, and is needed before its time. Its failures still count. */
+/** Ends the hold on a flapping server early, because its service needs it. Its failures still count. */
 export function endHold({ fallsMs }: FlapHistory): FlapHistory {
   return { fallsMs, isUp: true };
 }

@@ -4,7 +4,7 @@
  */
 
 /** The servers of all ports of one VirtualService, counted by the results of their last probes. */
-export interface ServiceView {
+export interface ServiceProbeCounts {
   /** The namespace of the service. */
   readonly tenant: string;
   /** The number of servers that are up, or that have fallen silent during this isolation. */
@@ -17,7 +17,7 @@ export interface ServiceView {
 export type Isolation = 'MostServersFail' | 'NoUplink';
 
 export interface IsolationInput {
-  readonly services: readonly ServiceView[];
+  readonly services: readonly ServiceProbeCounts[];
   /** The number of distinct addresses that fail. One failed host behind many services does not indicate isolation. */
   readonly failingHosts: number;
   /** The uplink has no carrier or no address. */
@@ -40,11 +40,11 @@ export function detectIsolation({
   wasIsolated,
 }: IsolationInput): Isolation | undefined {
   if (isUplinkDown) return 'NoUplink';
-  const relevant = services.filter(({ serving }) => serving > 0);
-  const lostShare = shareOfFailingServices(relevant);
+  const servingServices = services.filter(({ serving }) => serving > 0);
+  const lostShare = shareOfFailingServices(servingServices);
   const isIsolated = wasIsolated
     ? lostShare > endShare
-    : relevant.length >= minServices && failingHosts >= minHosts && lostShare > beginShare;
+    : servingServices.length >= minServices && failingHosts >= minHosts && lostShare > beginShare;
   return isIsolated ? 'MostServersFail' : undefined;
 }
 
@@ -53,7 +53,7 @@ export function detectIsolation({
  * Failures in only one of several tenants do not count, or that tenant could keep the dead servers of all others in
  * use.
  */
-function shareOfFailingServices(services: readonly ServiceView[]): number {
+function shareOfFailingServices(services: readonly ServiceProbeCounts[]): number {
   const tenants = new Map<string, { lost: number; all: number }>();
   for (const { tenant, serving, failing } of services) {
     const counts = tenants.get(tenant) ?? { lost: 0, all: 0 };
@@ -62,7 +62,7 @@ function shareOfFailingServices(services: readonly ServiceView[]): number {
     if (failing > serving / 2) counts.lost++;
   }
   const shares = [...tenants.values()].map(({ lost, all }) => lost / all);
-  const losing = shares.filter((share) => share > 0).length;
-  if (losing === 0 || (losing === 1 && shares.length > 1)) return 0;
+  const failingTenants = shares.filter((share) => share > 0).length;
+  if (failingTenants === 0 || (failingTenants === 1 && shares.length > 1)) return 0;
   return shares.reduce((sum, share) => sum + share, 0) / shares.length;
 }

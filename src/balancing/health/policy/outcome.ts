@@ -70,7 +70,10 @@ export function mayBeNetworkFault(type: ProbeSpec['type'], reason: FailureReason
   return isSilence(type, reason) || unreachedReasons.has(reason);
 }
 
-/** The reasons for a void probe, which reveals nothing about its server because the cause is on this host. */
+/**
+ * The reasons for a void probe, which counts neither as a success nor as a failure. It reveals nothing about its
+ * server, because the cause is on this host.
+ */
 export const voidReasons = {
   ProberLate: 'the prober was blocked, such as by a lack of CPU, while it waited for the response',
   LocalResources: 'this host had no descriptor, port, conntrack entry or memory left for the probe',

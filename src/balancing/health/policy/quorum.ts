@@ -34,14 +34,14 @@ export function isQuorumMet(
   members: readonly QuorumMember[],
   wasMet: boolean | undefined,
 ): boolean {
-  const up = sumMembers(policy, members, ({ isUp }) => isUp);
-  if (up <= 0) return false;
-  const all = sumMembers(policy, members, () => true);
+  const upSum = sumMembers(policy, members, ({ isUp }) => isUp);
+  if (upSum <= 0) return false;
+  const totalSum = sumMembers(policy, members, () => true);
   // A quorum larger than the service counts as met when every server is up.
-  const whole = policy.isPercent ? 100 : all;
-  const reached = policy.isPercent ? (100 * up) / all : up;
+  const maxQuorum = policy.isPercent ? 100 : totalSum;
+  const reached = policy.isPercent ? (100 * upSum) / totalSum : upSum;
   const margin = wasMet === undefined ? 0 : wasMet ? -policy.hysteresis : policy.hysteresis;
-  return reached >= Math.min(policy.minimum + margin, whole);
+  return reached >= Math.min(policy.minimum + margin, maxQuorum);
 }
 
 function sumMembers(

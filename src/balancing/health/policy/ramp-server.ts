@@ -19,6 +19,7 @@ const noise = 0.15;
 export const negligibleConnections = 4;
 /** The scheduler counts one open connection as much as this many closed ones (ip_vs_dest_conn_overhead). */
 export const closedPerOpen = 256;
+/** How many readings of the open connections a server's history has. They come about once a second. */
 export const keptReadings = 10;
 const recentReadings = 3;
 /** A server may hold this many open connections beyond those that are known to be idle. */
@@ -115,6 +116,7 @@ export class RampServer {
 
   /**
    * Compares its arrivals with its share, and takes the next step of the search.
+   * @param allArrivals the new connections of all servers since the last call
    * @param highestOpen the open connections of the fullest server, for each unit of weight
    */
   correct(allArrivals: number, highestOpen: number): void {
@@ -131,12 +133,15 @@ export class RampServer {
     this.#period = { got: 0, due: 0, openBefore: open };
     this.receivedRatio = got / due;
     this.#isClearlyAhead = got - due > 2 * Math.sqrt(due);
-    const completed = (got + openBefore - open) / due;
+    const completedRatio = (got + openBefore - open) / due;
     // A server that gets almost nothing may keep a slightly larger surplus, because plain `wlc` would also give it
     // connections again as its closed ones expire.
     if (this.receivedRatio < 2 * starvedBelow && this.#searchStep > 0) this.#surplus += due / closedPerOpen;
-    this.#applyStep(this.#chooseStep(completed / this.#completedRatio), Math.round(highestOpen * weight));
-    this.#completedRatio = completed;
+    this.#applyStep(
+      this.#chooseStep(completedRatio / this.#completedRatio),
+      Math.round(highestOpen * weight),
+    );
+    this.#completedRatio = completedRatio;
   }
 
   /**
@@ -155,9 +160,9 @@ export class RampServer {
    * @param allOpen the sum of `minOpen` of all servers
    */
   limitSurplus(allOpen: number): void {
-    const fair = this.share * allOpen;
-    this.#surplus = Math.min(this.#surplus, Math.max(0, this.minOpen - fair));
-    const max = Math.floor(fair + this.#surplus + Math.min(maxQueued, fair) + 1e-6);
+    const fairOpen = this.share * allOpen;
+    this.#surplus = Math.min(this.#surplus, Math.max(0, this.minOpen - fairOpen));
+    const max = Math.floor(fairOpen + this.#surplus + Math.min(maxQueued, fairOpen) + 1e-6);
     this.idleEstimate = Math.min(this.idleEstimate, max);
   }
 

@@ -5,26 +5,26 @@ const longLivedSeconds = 120;
 /** The weight of a new sample in the moving average `meanRate`. */
 const rateGain = 0.2;
 
-/** What the kernel's counts say about the traffic of a whole service. */
+/** What the kernel's counts say about the traffic of a whole service. The ramp (`ramp.ts`) computes weights from it. */
 export class RampTraffic {
   /** New connections a second, at the kernel's last update. */
   rate: number;
   meanRate: number;
   #countedMs: number;
-  #busyMs: number;
+  #lastConnectionMs: number;
 
   constructor(rate: number, nowMs: number) {
     this.rate = this.meanRate = rate;
     this.#countedMs = nowMs;
-    this.#busyMs = rate > 0 ? nowMs : -Infinity;
+    this.#lastConnectionMs = rate > 0 ? nowMs : -Infinity;
   }
 
   isIdle(nowMs: number): boolean {
-    return nowMs - this.#busyMs > idleAfterMs;
+    return nowMs - this.#lastConnectionMs > idleAfterMs;
   }
 
   noteConnection(nowMs: number): void {
-    this.#busyMs = nowMs;
+    this.#lastConnectionMs = nowMs;
   }
 
   /**

@@ -40,8 +40,8 @@ export interface RampedWeights {
 const initialOpenFraction = 0.4;
 const warmUpMs = 60_000;
 /**
- * The fraction of a server's `deficit` that each step makes up for. The kernel reports new connections late, so more
- * would overshoot.
+ * A server's `deficit` is how many connections it has lately got less than its share. Each step makes up for this
+ * fraction of it. The kernel reports new connections late, so more would overshoot.
  */
 const deficitGain = 0.45;
 /**
@@ -62,7 +62,7 @@ const maxWeight = 65_535;
 export class Ramp {
   readonly #traffic: RampTraffic;
   #servers = new Map<string, RampServer>();
-  #all: readonly RampServer[] = [];
+  #serverList: readonly RampServer[] = [];
   #baseWeights: Weights;
   /** The last time that a weight changed or a server lacked idle connections; undefined while no ramp runs. */
   #lastTriggerMs: number | undefined;
@@ -118,7 +118,7 @@ export class Ramp {
         highestTarget * reading.weight - target <=
         negligibleConnections + Math.min(closedPerOpen / 2, share * rate),
     );
-    const isQuiet = this.#all.every(
+    const isQuiet = this.#serverList.every(
       ({ reading }) => reading.closed + (isIdle ? 0 : reading.open) <= negligibleConnections,
     );
     // Even counts end the ramp only at its start or while it fades. In between, they can diverge again as older closed
@@ -130,7 +130,8 @@ export class Ramp {
       closedPerOpen / 2,
       isLongLived
         ? Infinity
-        : negligibleConnections + burstSeconds * rate * Math.min(...this.#all.map(({ share }) => share)),
+        : negligibleConnections +
+            burstSeconds * rate * Math.min(...this.#serverList.map(({ share }) => share)),
     );
     return this.#toWeights(highestTarget / burst, (server) => {
       const factor = (targets.get(server) ?? 0) / (highestTarget * server.reading.weight);
@@ -140,12 +141,12 @@ export class Ramp {
 
   /** @returns by how many the open connections have jumped, as when clients reconnect */
   #read(readings: ReadonlyMap<string, RampReading>, nowMs: number): number {
-    const known = this.#servers;
+    const previousServers = this.#servers;
     let [rise, fall] = [0, 0];
     this.#servers = new Map();
     for (const [name, reading] of readings) {
       const server =
-        known.get(name) ?? new RampServer(reading, this.#baseWeights.has(name) ? -Infinity : nowMs);
+        previousServers.get(name) ?? new RampServer(reading, this.#baseWeights.has(name) ? -Infinity : nowMs);
       const { open, closed, total } = server.reading;
       if (reading.total > total || reading.open + reading.closed > open + closed)
         this.#traffic.noteConnection(nowMs);
@@ -154,7 +155,7 @@ export class Ramp {
       server.read(reading);
       this.#servers.set(name, server);
     }
-    this.#all = [...this.#servers.values()];
+    this.#serverList = [...this.#servers.values()];
     this.#baseWeights = new Map([...readings].map(([name, { weight }]) => [name, weight]));
     if (rise > negligibleConnections) this.#unsettledReadings = keptReadings;
     else
@@ -167,49 +168,57 @@ export class Ramp {
     const arrivals = this.#sum((server) => server.arrivals);
     const highestOpen = this.#highest(({ recentMinOpen }) => recentMinOpen);
     if (this.#traffic.countArrivals(arrivals, nowMs))
-      for (const server of this.#all) server.correct(arrivals, highestOpen);
-    const weights = this.#sum(({ reading }) => reading.weight);
-    for (const server of this.#all) server.share = server.reading.weight / weights;
+      for (const server of this.#serverList) server.correct(arrivals, highestOpen);
+    const totalWeight = this.#sum(({ reading }) => reading.weight);
+    for (const server of this.#serverList) server.share = server.reading.weight / totalWeight;
   }
 
   /**
    * Whether a server has fewer idle or closed connections than its share. It also looks at who gets the new
-   * connections, because without a ramp the scheduler soon hides a small gap by flooding that server.
+   * connections, because without a ramp the scheduler soon hides a small gap by flooding that server. The recent
+   * minimum of a server's open connections (`minOpen`) stands for its idle ones.
    */
   #isUneven(): boolean {
-    const all = this.#all;
+    const servers = this.#serverList;
     const highestIdle = this.#highest(({ minOpen }) => minOpen);
-    const typical = all.toSorted((a, b) => a.receivedRatio - b.receivedRatio)[Math.floor(all.length / 2)];
-    if (highestIdle > 0 && typical !== undefined && all.some((server) => server.isAheadOf(typical)))
+    const typical = servers.toSorted((a, b) => a.receivedRatio - b.receivedRatio)[
+      Math.floor(servers.length / 2)
+    ];
+    if (highestIdle > 0 && typical !== undefined && servers.some((server) => server.isAheadOf(typical)))
       return true;
     if (this.isRunning)
-      return all.some(
+      return servers.some(
         ({ minOpen, maxOpen, reading }) => (minOpen + maxOpen) / 2 < highestIdle * reading.weight - 0.1,
       );
     const allOpen = this.#sum(({ minOpen }) => minOpen);
-    // A starved server with many open connections does not count, because it may hang.
+    // A server that gets almost no new connections (`isStarved`) does not count if it has many open ones, because it
+    // may hang.
     if (
       highestIdle > 0 &&
-      all.some(({ isStarved, maxOpen, share }) => isStarved && maxOpen <= share * allOpen + 1)
+      servers.some(({ isStarved, maxOpen, share }) => isStarved && maxOpen <= share * allOpen + 1)
     )
       return true;
     const countOf = ({ minOpen, reading }: RampServer): number => minOpen + reading.closed / closedPerOpen;
     const count = this.#sum(countOf);
-    return all.some((server) => server.share * count - countOf(server) > negligibleConnections);
+    return servers.some((server) => server.share * count - countOf(server) > negligibleConnections);
   }
 
   #begin(nowMs: number): void {
     if (!this.isRunning) {
-      for (const server of this.#all) server.beginRamp();
+      for (const server of this.#serverList) server.beginRamp();
       this.#scale = 1;
     }
     this.#lastTriggerMs = nowMs;
   }
 
+  /**
+   * Bounds each server's `idleEstimate`, the open connections that must not cost it new ones. Its surplus is its excess
+   * over its share of open connections, which may only shrink while the counts are settled.
+   */
   #limitServers(isEdited: boolean, influx: number): void {
     const isSettled = this.#unsettledReadings === 0;
     const allOpen = this.#sum(({ minOpen }) => minOpen);
-    for (const server of this.#all) {
+    for (const server of this.#serverList) {
       if (isEdited || !isSettled) server.forgetSurplus();
       server.followCount();
       if (isSettled) server.limitSurplus(allOpen);
@@ -225,7 +234,7 @@ export class Ramp {
     const { rate } = this.#traffic;
     const highestOpen = this.#highest(({ recentMinOpen }) => recentMinOpen);
     return new Map(
-      this.#all.map((server) => {
+      this.#serverList.map((server) => {
         const { reading, share, deficit, idleEstimate, joinedMs } = server;
         const warmUpFraction = Math.min(1, Math.max(initialOpenFraction, (nowMs - joinedMs) / warmUpMs));
         const reconnectAllowance = Math.floor(
@@ -247,8 +256,8 @@ export class Ramp {
 
   #toWeights(minScale: number, factorOf: (server: RampServer) => number): RampedWeights {
     const maxScale = maxWeight / Math.max(...this.#baseWeights.values());
-    const wanted = 10 ** Math.ceil(Math.log10(Math.max(this.#scale, minScale)));
-    const scale = (this.#scale = Math.max(1, Math.min(wanted, Math.floor(maxScale))));
+    const desiredScale = 10 ** Math.ceil(Math.log10(Math.max(this.#scale, minScale)));
+    const scale = (this.#scale = Math.max(1, Math.min(desiredScale, Math.floor(maxScale))));
     const weightOf = (server: RampServer): number => {
       // A server with a large deficit is rounded up, or its weight might never rise.
       const round = server.deficit > server.share * this.#traffic.rate ? Math.ceil : Math.round;
@@ -258,12 +267,12 @@ export class Ramp {
   }
 
   #sum(valueOf: (server: RampServer) => number): number {
-    return this.#all.reduce((sum, server) => sum + valueOf(server), 0);
+    return this.#serverList.reduce((sum, server) => sum + valueOf(server), 0);
   }
 
   /** The highest value for each unit of weight. */
   #highest(valueOf: (server: RampServer) => number): number {
-    return this.#all.reduce(
+    return this.#serverList.reduce(
       (highest, server) => Math.max(highest, valueOf(server) / server.reading.weight),
       0,
     );

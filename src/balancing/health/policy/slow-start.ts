@@ -1,4 +1,4 @@
-/** The number of steps is limited, because each is a write to the kernel. */
+/** A slow start has a limited number of steps, because each is a write to the kernel. */
 const maxSteps = 10;
 const minStepMs = 1000;
 

@@ -46,7 +46,10 @@ export interface ProberHealth {
 export interface ProbeRecord {
   /** The time since the probe last finished or, if it has not yet, since the check was added. */
   readonly ageMs: number;
-  /** `passed`, or the reason why the probe failed or is void. Undefined until the probe first finishes. */
+  /**
+   * `passed`, or the reason why the probe failed or is void (not counted, because its cause is on this host). Undefined
+   * until the probe first finishes.
+   */
   readonly outcome: string | undefined;
   /** The duration of the probe. Undefined until the probe first finishes. */
   readonly latencyMs: number | undefined;
@@ -209,7 +212,7 @@ export class Checker {
     const startMs = nowMs();
     worker.post({
       type: 'update',
-      addedProbes: probes.map((each) => this.#addProbe(each, startMs)),
+      addedProbes: probes.map((sharedProbe) => this.#addProbe(sharedProbe, startMs)),
       removedProbes: [],
       addedCounters: probes.flatMap(({ counters }) =>
         counters.map((counter) => this.#counterStart(counter, this.#findCheckStart(counter))),

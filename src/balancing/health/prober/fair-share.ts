@@ -7,8 +7,9 @@ interface Tenant<Item> {
 }
 
 /**
- * Shares the slots for concurrent probes among tenants. Half of the slots are open to all. The rest are reserved for
- * tenants that use less than their equal share, so a tenant with thousands of unresponsive servers delays no other.
+ * Shares the slots for concurrent probes among tenants, which are usually namespaces. Half of the slots are open to
+ * all. The rest are reserved for tenants that use less than their equal share, so a tenant with thousands of
+ * unresponsive servers delays no other.
  */
 export class FairShare<Item extends { readonly tenant: string }> {
   readonly #limit: number;

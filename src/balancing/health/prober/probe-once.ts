@@ -8,7 +8,10 @@ import { prepareProbe } from '../probes/prepare-probe.ts';
 import { isForbiddenTarget } from '../probes/target-guard.ts';
 import { GracefulCloser } from '../probes/graceful-closer.ts';
 
-/** Sends one probe of a check that needs no script or Secret, on this thread. */
+/**
+ * Sends one probe of a check that needs no script or Secret, on this thread. The outcome is void, which says nothing
+ * about the server, if the target must not be probed.
+ */
 export async function probeOnce(
   spec: ProbeSpec,
   target: Target,

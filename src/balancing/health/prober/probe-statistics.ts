@@ -41,6 +41,7 @@ export class ProbeStatistics {
       this.#byType.set(type, totals);
     }
     totals.outcomes[name] = (totals.outcomes[name] ?? 0) + 1;
+    // A void probe has failed for a cause on this host, so its latency says nothing about the server.
     if (outcome.kind === 'void') return;
     totals.latencySumMs += latencyMs;
     for (const [index, limit] of latencyBucketsMs.entries())

@@ -114,14 +114,14 @@ export class Prober {
   readonly #options: ProberOptions;
   readonly #lag: LagMeter;
   readonly #probes = new Map<number, ProbeState>();
-  readonly #counters = new Map<number, ProbeState>();
+  readonly #probeByCounter = new Map<number, ProbeState>();
   readonly #due = new DueQueue<ProbeState>();
   readonly #deadlines = new DueQueue<{ readonly state: ProbeState; readonly running: RunningProbe }>();
   readonly #busyTargets = new Set<string>();
   readonly #statistics = new ProbeStatistics();
   readonly #unreported = new Map<number, CheckState>();
   #delayMs = 0;
-  #missed = 0;
+  #missedProbes = 0;
   readonly #slots: FairShare<ProbeState>;
   readonly #scriptSlots = new FairShare<ProbeState>(maxScriptsInFlight);
   #wake: ScheduledCall | undefined;
@@ -169,7 +169,7 @@ export class Prober {
       const state = this.#probes.get(probeId);
       if (state === undefined) continue;
       state.counters.set(id, { policy, checkState: firstCheckState(start, nowMs) });
-      this.#counters.set(id, state);
+      this.#probeByCounter.set(id, state);
     }
     this.#arm();
   }
@@ -200,8 +200,8 @@ export class Prober {
   }
 
   #removeCounter(id: number): void {
-    this.#counters.get(id)?.counters.delete(id);
-    this.#counters.delete(id);
+    this.#probeByCounter.get(id)?.counters.delete(id);
+    this.#probeByCounter.delete(id);
     this.#unreported.delete(id);
   }
 
@@ -224,8 +224,12 @@ export class Prober {
 
   #run(): void {
     const nowMs = this.#options.nowMs();
-    for (let late = this.#deadlines.popDue(nowMs); late !== undefined; late = this.#deadlines.popDue(nowMs)) {
-      if (late.state.running === late.running) this.#expire(late.state, late.running, nowMs);
+    for (
+      let deadline = this.#deadlines.popDue(nowMs);
+      deadline !== undefined;
+      deadline = this.#deadlines.popDue(nowMs)
+    ) {
+      if (deadline.state.running === deadline.running) this.#expire(deadline.state, deadline.running, nowMs);
     }
     for (let state = this.#due.popDue(nowMs); state !== undefined; state = this.#due.popDue(nowMs)) {
       if (state.isRemoved) continue;
@@ -310,7 +314,7 @@ export class Prober {
     const nextMs = nextProbeAtMs(phase, intervalMs, last, this.#options.random());
     // If the timeout is longer than the interval, the intervals that pass within the timeout do not count as missed.
     const allowedMs = timeoutMs > intervalMs ? Math.min(last.endMs - last.startMs, timeoutMs) : 0;
-    this.#missed += countSkippedIntervals(dueMs + allowedMs, nextMs, intervalMs);
+    this.#missedProbes += countSkippedIntervals(dueMs + allowedMs, nextMs, intervalMs);
     return nextMs;
   }
 
@@ -339,7 +343,7 @@ export class Prober {
     this.#unreported.clear();
     if (nowMs >= this.#statisticsDueMs) {
       this.#statisticsDueMs = nowMs + statisticsDelayMs;
-      const delays = { delayMs: this.#delayMs, missed: this.#missed, blockedMs: this.#lag.totalMs };
+      const delays = { delayMs: this.#delayMs, missed: this.#missedProbes, blockedMs: this.#lag.totalMs };
       this.#options.report({ checkStates, ...this.#statistics.take(), delays });
     } else if (checkStates.length > 0) {
       this.#options.report({ checkStates, samples: [], totals: undefined });

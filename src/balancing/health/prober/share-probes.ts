@@ -81,12 +81,17 @@ export function shareProbes(
   const addedCounters: AddedCounter[] = [];
   for (const check of checks) {
     const key = cachedProbeKey(check.probe);
-    const running = probeAt(key);
-    let counter = findCounter(running?.counters ?? [], check.policy);
+    const existingProbe = probeAt(key);
+    let counter = findCounter(existingProbe?.counters ?? [], check.policy);
     if (counter === undefined) {
       counter = { id: nextId++, probeKey: key, policy: check.policy };
       addedCounters.push({ counter, start: chooseCheckStart(check, previous, stateOf) });
-      const shared = running ?? { id: nextId++, probe: check.probe, tenant: check.tenant, counters: [] };
+      const shared = existingProbe ?? {
+        id: nextId++,
+        probe: check.probe,
+        tenant: check.tenant,
+        counters: [],
+      };
       probes.set(key, { ...shared, counters: shared.counters.concat(counter) });
     }
     counterOf.set(check.id, counter);

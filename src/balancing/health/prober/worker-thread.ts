@@ -100,9 +100,9 @@ function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSetting
   /** Targets of one service have the same spec object, also after it was copied to this thread. */
   const prepared = new WeakMap<ProbeSpec, ProbeFunction>();
   const prepare = (spec: ProbeSpec): ProbeFunction => {
-    const known = prepared.get(spec) ?? prepareProbe(spec, environment);
-    prepared.set(spec, known);
-    return known;
+    const probeFunction = prepared.get(spec) ?? prepareProbe(spec, environment);
+    prepared.set(spec, probeFunction);
+    return probeFunction;
   };
   const prober = new Prober({
     ...settings,

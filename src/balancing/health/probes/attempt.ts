@@ -37,7 +37,10 @@ export interface ProbeEnvironment {
   readonly scripts?: readonly Script[] | undefined;
 }
 
-/** For a spec that cannot be used, such as one with a certificate that cannot be read. */
+/**
+ * For a spec that cannot be used, such as one with a certificate that cannot be read. Its outcome is void: it counts
+ * neither as a success nor as a failure.
+ */
 export const misconfiguredProbe: ProbeFunction = (_target, _timeoutMs, onOutcome) => {
   onOutcome(voided('Misconfigured'));
   return { abandon: () => voided('Misconfigured') };

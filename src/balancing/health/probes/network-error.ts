@@ -9,7 +9,7 @@ const outcomes: Readonly<Record<string, ProbeOutcome>> = {
   EHOSTDOWN: failed('HostUnreachable'),
   ENETUNREACH: failed('NoRoute'),
   ENETDOWN: failed('NoRoute'),
-  // Errors of this host: the probe was not sent.
+  // These errors are caused by this host, and the probe was not sent. It is void, and so does not count as a failure.
   EMFILE: voided('LocalResources'),
   ENFILE: voided('LocalResources'),
   ENOBUFS: voided('LocalResources'),
@@ -26,7 +26,7 @@ const certificateOutcomes: Readonly<Record<string, ProbeOutcome>> = {
 };
 
 /** OpenSSL's codes for a certificate that no trusted CA has signed. */
-const untrusted =
+const untrustedCodes =
   /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_|INVALID_CA|INVALID_PURPOSE|PATH_LENGTH_|HOSTNAME_|CRL_)/;
 
 /** Maps a socket error to an outcome. The error message is never read, because it may contain bytes of the response. */
@@ -36,6 +36,6 @@ export function outcomeOfError(error: Error): ProbeOutcome {
 }
 
 function tlsOutcome(code: string): ProbeOutcome | undefined {
-  if (untrusted.test(code)) return failed('CertificateUntrusted');
+  if (untrustedCodes.test(code)) return failed('CertificateUntrusted');
   return /^(?:ERR_SSL_|ERR_TLS_|ERR_OSSL_|EPROTO)/.test(code) ? failed('TlsFailed') : undefined;
 }

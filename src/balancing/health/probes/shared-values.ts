@@ -9,8 +9,8 @@ export class SharedValues<Value extends object> {
   });
 
   get(key: string, make: () => Value): Value {
-    const known = this.#values.get(key)?.deref();
-    if (known !== undefined) return known;
+    const cached = this.#values.get(key)?.deref();
+    if (cached !== undefined) return cached;
     const value = make();
     this.#values.set(key, new WeakRef(value));
     this.#unused.register(value, key);

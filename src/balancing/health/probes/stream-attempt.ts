@@ -57,7 +57,8 @@ export class StreamAttempt implements Attempt {
 
   abandon(): ProbeOutcome {
     this.#end();
-    // If the response has arrived, only its evaluation was too slow, which is no fault of the server.
+    // If the response has arrived, only its evaluation was too slow, which is no fault of the server. The probe is then
+    // void, and does not count.
     return this.#hasResponse ? voided('ProberLate') : failed(this.#waitingFor);
   }
 

@@ -19,7 +19,7 @@ export interface AddressRejection {
   readonly why: string;
   /**
    * Set if an earlier release lacked this rule. An address or port that such a release has already served is then
-   * exempt from it.
+   * exempt from it, so that an upgrade stops no service.
    */
   readonly exemptsServed?: boolean;
 }
@@ -47,7 +47,8 @@ export interface AddressPolicy {
   forbiddenNetworks(): readonly Cidr[];
   checkRealServer(ip: IpAddress, origin: RealServerOrigin): AddressRejection | undefined;
   /**
-   * Checks an inclusive port range. A real server that keeps the packet's port is checked for all its virtual ports.
+   * Checks an inclusive port range for control ports: the management ports of hosts and clusters, such as those of SSH,
+   * the kubelet and etcd. A real server that keeps the packet's port is checked for all its virtual ports.
    * @param vips the VIPs that lead to the server. A port that was already served behind one of them is exempt.
    * @param allowed the control ports that a pool allows on the server
    */
@@ -74,6 +75,7 @@ export function createAddressPolicy(
   const unservable = new Set<string>(facts.unservableAddresses ?? addressesOfOthers);
   const { checkVip, checkRealServer } = addressRules(facts, isManagedElsewhere);
   const checkPorts = portRule(facts);
+  // `servedBefore` lists what an earlier release left in the kernel. Entries that break only a newer rule stay allowed.
   const exemptions = (facts.servedBefore ?? []).flatMap((served) => {
     const { vip, rip, port } = served;
     const rejection =
@@ -115,7 +117,7 @@ export function createAddressPolicy(
   };
 }
 
-/** The rules without exceptions for what was served before. */
+/** Returns the checks of VIPs and real servers, without the exemptions for what an earlier release has served. */
 function addressRules(
   facts: DirectorFacts,
   isManagedElsewhere: (ip: IpAddress) => boolean,
@@ -123,7 +125,7 @@ function addressRules(
   const { nodeAddresses, podCidrs, serviceCidrs, apiServerAddresses } = facts.cluster ?? noCluster;
   const ownAddresses = new Set<string>(facts.ownAddresses);
   const nodes = new Set<string>(nodeAddresses);
-  const directReturn = new Set<string>(facts.directReturnAddresses);
+  const loopbackVips = new Set<string>(facts.directReturnAddresses);
   const routers = new Set<string>(facts.nextHops);
   const apiServers = new Set<string>(apiServerAddresses);
   const reservedByConfig = ipSet(facts.reservedCidrs);
@@ -150,7 +152,7 @@ function addressRules(
       : checkOutsidePods(ip);
   const checkByOrigin = { Pod: checkEveryOrigin, Static: checkStatic, ControlPlane: checkOutsidePods };
   const checkVirtual: AddressCheck = (ip) => {
-    if (ownAddresses.has(ip) && !isManagedElsewhere(ip) && !directReturn.has(ip)) {
+    if (ownAddresses.has(ip) && !isManagedElsewhere(ip) && !loopbackVips.has(ip)) {
       return {
         reason: 'AddressOfDirector',
         why: 'is already on this host, and no AddressPool with "announce: { none: {} }" allows using it unchanged',
@@ -191,8 +193,8 @@ function portRule(
   const nodes = new Set<string>(facts.cluster?.nodeAddresses);
   const apiServers = new Set<string>(facts.cluster?.apiServerAddresses);
   return (ip, ports, vips = []) => {
-    const [control] = ports;
-    if (control === undefined) return undefined;
+    const [controlPort] = ports;
+    if (controlPort === undefined) return undefined;
     return checkWithEmbedded(ip, (host) => {
       const hostDescription =
         ownAddresses.has(host) || vips.includes(host)
@@ -203,10 +205,11 @@ function portRule(
               ? 'the API server'
               : undefined;
       if (hostDescription === undefined) return undefined;
-      const why = `is ${hostDescription}, and its port ${control} is a control port of the host or cluster`;
+      const why = `is ${hostDescription}, and its port ${controlPort} is a control port of the host or cluster`;
       return {
         reason: 'ControlPort',
         why,
+        // `neverServedPorts` are the control ports that every release has rejected.
         exemptsServed: !ports.some((port) => neverServedPorts.includes(port)),
       };
     });
@@ -225,10 +228,13 @@ function checkWithEmbedded(ip: IpAddress, check: AddressCheck): AddressRejection
   const rejection = check(ip);
   if (rejection !== undefined || !ip.includes(':')) return rejection;
   const embedded = embeddedIpv4(ip);
-  const inner = embedded === undefined ? undefined : check(embedded.ip);
-  return embedded === undefined || inner === undefined
+  const embeddedRejection = embedded === undefined ? undefined : check(embedded.ip);
+  return embedded === undefined || embeddedRejection === undefined
     ? undefined
-    : { ...inner, why: `carries ${embedded.ip} (${embedded.how}), which ${inner.why}` };
+    : {
+        ...embeddedRejection,
+        why: `carries ${embedded.ip} (${embedded.how}), which ${embeddedRejection.why}`,
+      };
 }
 
 /** The addresses of a subnet that no host can have: network and broadcast, or the subnet-router anycast address. */

@@ -62,8 +62,8 @@ export interface AcceptedAddresses {
 }
 
 /**
- * Adds the accepted addresses to the records. Unchanged entries keep their identity, and so does the result if nothing
- * changes.
+ * Adds the accepted addresses to the records, which say for each VIP which VirtualServices use it (`holders`), and on
+ * which ports. Unchanged entries keep their identity, and so does the result if nothing changes.
  * @param keepsFormer whether a VirtualService keeps the record of an address that it no longer requests
  */
 export function recordAccepted(
@@ -79,6 +79,7 @@ export function recordAccepted(
       const lastHolder = record?.holders.find(
         (holder) => holder.namespace === namespace && holder.name === name,
       );
+      // A holder stores the pool that its spec names only if that differs from the pool of the record.
       const isRecordPool =
         namedPool === undefined || namedPool === (record === undefined ? pool : record.pool);
       const holderPool = isRecordPool ? lastHolder?.pool : namedPool;
@@ -99,9 +100,11 @@ export function recordAccepted(
         ports: portsOf(resource),
         ...findOriginalPort(lastHolder, resource),
       };
-      const others = record?.holders ?? [];
+      const oldHolders = record?.holders ?? [];
       const holders =
-        lastHolder === undefined ? others.concat(holder) : others.with(others.indexOf(lastHolder), holder);
+        lastHolder === undefined
+          ? oldHolders.concat(holder)
+          : oldHolders.with(oldHolders.indexOf(lastHolder), holder);
       // A spread would give each new record its own hidden class, which makes the ledger slow to serialize.
       const created = pool === undefined ? { holders } : { pool, holders };
       changed.set(ip, record === undefined ? created : { ...record, holders });
@@ -118,11 +121,11 @@ export function recordAccepted(
 export function recordLastPools(
   records: AddressRecords,
   accepted: readonly AcceptedAddresses[],
-  find: (ip: IpAddress) => VirtualAddressSpec['lastPool'],
+  findLastPoolOf: (ip: IpAddress) => VirtualAddressSpec['lastPool'],
 ): AddressRecords {
   const changed: Record<string, VirtualAddressSpec> = {};
   for (const { ip } of accepted.flatMap(({ addresses }) => addresses)) {
-    const [record, lastPool] = [records[ip], find(ip)];
+    const [record, lastPool] = [records[ip], findLastPoolOf(ip)];
     if (record === undefined || isEqualJson(record.lastPool, lastPool)) continue;
     const { lastPool: _outdated, ...rest } = record;
     changed[ip] = lastPool === undefined ? rest : { ...rest, lastPool };

@@ -19,9 +19,10 @@ export interface AdoptionRules {
 }
 
 /**
- * Adds missing records for the addresses that the statuses of VirtualServices name. Records are missing after an
- * upgrade from a version without VirtualAddress, or when a user has deleted some while no controller ran. If an address
- * has a record, that record decides, and not a status. Returns the same object if no record is missing.
+ * Adds missing address records for the VIPs that the statuses of VirtualServices name. A record (a VirtualAddress
+ * object) lists the VirtualServices that use a VIP as its `holders`. Records are missing after an upgrade from a
+ * version without VirtualAddress, or when a user has deleted some while no controller ran. If an address has a record,
+ * that record decides, and not a status. Returns the same object if no record is missing.
  *
  * A tenant may have forged a status, so it counts only for addresses that a pool would assign to that namespace, and an
  * address goes to one namespace only. The first adoption, when there is no record at all, is an exception in which
@@ -37,29 +38,31 @@ export function adoptFromStatuses(
   const holders = Object.values(records).flatMap((record) => record.holders);
   const isFirstAdoption =
     holders.length === 0 || Object.values(records).some(({ adopting }) => adopting === true);
-  const recorded = Map.groupBy(
+  const holdersByService = Map.groupBy(
     holders.filter(({ releasedAt }) => releasedAt === undefined),
     objectKey,
   );
+  // `exemptsServed` marks a rule that an earlier release lacked, so a status may rightly name an address that breaks
+  // it.
   const isAllowed = (rejection: AddressRejection | undefined): boolean =>
     rejection === undefined || (isFirstAdoption && rejection.exemptsServed === true);
   const mayHave = ({ metadata }: VirtualServiceResource, ip: IpAddress): boolean =>
     records[ip] === undefined &&
-    (isFirstAdoption || pools.holding(ip, metadata.namespace) !== undefined) &&
+    (isFirstAdoption || pools.findAdmittingPool(ip, metadata.namespace) !== undefined) &&
     isAllowed(policy.checkVip(ip));
   const statusAddresses = virtualServices
     .toSorted(compareByAge)
     .flatMap((resource): readonly StatusAddress[] => {
       // A status may still name an address that the spec no longer requests.
-      const missing =
-        requestedAddresses(resource.spec).length - (recorded.get(ownerName(resource))?.length ?? 0);
-      if (resource.status === undefined || missing <= 0) return [];
+      const missingCount =
+        requestedAddresses(resource.spec).length - (holdersByService.get(ownerName(resource))?.length ?? 0);
+      if (resource.status === undefined || missingCount <= 0) return [];
       const { addresses, ports } = readVirtualServiceStatus(resource);
       if (ports.length === 0) return [];
       const { namespace, name } = resource.metadata;
       return addresses
         .filter(({ ip }) => mayHave(resource, ip))
-        .slice(0, missing)
+        .slice(0, missingCount)
         .map(({ ip, pool, since }) => ({
           ip,
           pool,
@@ -72,22 +75,22 @@ export function adoptFromStatuses(
   for (const { ip, pool, holder } of statusAddresses.toSorted((a, b) =>
     compareText(a.holder.since, b.holder.since),
   )) {
-    const others = adopted[ip]?.holders ?? [];
-    const isTaken = others.some(
+    const otherHolders = adopted[ip]?.holders ?? [];
+    const isTaken = otherHolders.some(
       ({ namespace, ports }) =>
         (!isFirstAdoption && namespace !== holder.namespace) ||
         ports.some((port) => holder.ports.some((claimed) => doPortsOverlap(port, claimed))),
     );
     if (isTaken) continue;
     const isException =
-      pools.holding(ip, holder.namespace) === undefined ||
+      pools.findAdmittingPool(ip, holder.namespace) === undefined ||
       policy.checkVip(ip) !== undefined ||
-      others.some(({ namespace }) => namespace !== holder.namespace);
+      otherHolders.some(({ namespace }) => namespace !== holder.namespace);
     adopted[ip] = {
       ...(pool === undefined ? {} : { pool }),
       ...adopted[ip],
       ...(isException ? { adopting: true } : {}),
-      holders: [...others, holder],
+      holders: [...otherHolders, holder],
     };
   }
   return { ...records, ...adopted };

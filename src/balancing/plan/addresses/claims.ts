@@ -9,7 +9,11 @@ import type { AddressRecords, DesiredStateInput, Rejection } from '../types.ts';
 export interface ClaimsInput {
   /** VirtualServices with the addresses that they should get. Oldest first. */
   readonly claimants: readonly AcceptedAddresses[];
+  /** For each VIP, the VirtualServices that already have it (`holders`), with their ports. */
   readonly records: AddressRecords;
+  /**
+   * The VIPs that were given up but must not be reassigned yet, each with the reason. Undefined outside the controller.
+   */
   readonly releases: DesiredStateInput['releases'];
   readonly pools: Pools;
   readonly rejections: RejectionList;
@@ -43,6 +47,7 @@ interface AddressUser {
   readonly ports: readonly Ports[];
 }
 
+/** Tracks which VirtualServices use each address, beginning with those on record. */
 class AddressUsers {
   readonly #input: ClaimsInput;
   readonly #users = new Map<IpAddress, AddressUser[]>();
@@ -101,13 +106,14 @@ class AddressUsers {
     const [first] = users;
     if (first === undefined) return this.#formerOwnerConflict(namespace, ip);
     const owner = first.resource.metadata.namespace;
-    const sharing = [
+    const sharedNamespaces = [
       ...users
         .filter(({ resource }) => resource.metadata.namespace === owner)
         .map(({ resource }) => resource.spec),
       ...this.#input.pools.list.filter(({ addresses }) => addresses.has(ip)),
     ].flatMap(({ shareAddressesWith = [] }) => shareAddressesWith);
-    if (owner === namespace || sharing.includes('*') || sharing.includes(namespace)) return undefined;
+    if (owner === namespace || sharedNamespaces.includes('*') || sharedNamespaces.includes(namespace))
+      return undefined;
     return {
       reason: 'AddressTaken',
       message:

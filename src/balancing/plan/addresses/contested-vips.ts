@@ -17,8 +17,8 @@ export interface ContestedVip {
 }
 
 /**
- * Messages for the VirtualServices of contested addresses: an error if this director does not serve the address,
- * otherwise a warning.
+ * Returns the messages for the VirtualServices of contested addresses: an error if this director does not serve the
+ * address, otherwise a warning.
  * @param sharedPools the pools, if other directors of a cluster serve them too
  */
 export function rejectContestedVips(
@@ -34,7 +34,7 @@ export function rejectContestedVips(
       severity: found.isHeld ? 'warning' : 'error',
       message: describeContestedVip({
         ...found,
-        ...findDirectServer(desired, found),
+        ...findDirectReturnFacts(desired, found),
         ...findUnannouncedPool(sharedPools, found.ip),
       }),
     })),
@@ -50,32 +50,36 @@ export interface UnannouncedPool {
 }
 
 export function findUnannouncedPool(pools: readonly AddressPoolResource[], ip: IpAddress): UnannouncedPool {
-  const holding = pools.filter(({ spec }) => ipSet([], spec.addresses).has(ip));
-  const [first] = holding;
-  return first !== undefined && holding.every(({ spec }) => lacksAnnounce(spec))
+  const poolsWithVip = pools.filter(({ spec }) => ipSet([], spec.addresses).has(ip));
+  const [first] = poolsWithVip;
+  return first !== undefined && poolsWithVip.every(({ spec }) => lacksAnnounce(spec))
     ? { poolWithoutAnnounce: first.metadata.name }
     : {};
 }
 
-interface DirectServer {
+interface DirectReturnFacts {
   /** Whether the VIP has DR or TUN servers, which need it too. */
   readonly directReturn?: boolean | undefined;
   /** The DR or TUN server that replies to ARP or neighbour discovery for the VIP, if one does. */
   readonly realServer?: IpAddress | undefined;
 }
 
-export function findDirectServer(
+/**
+ * Finds out whether a contested VIP has DR or TUN servers, and whether one of them is the other host that replies for
+ * it.
+ */
+export function findDirectReturnFacts(
   { services, allocations }: Pick<DesiredState, 'services' | 'allocations'>,
   { ip, neighbours = [] }: ContestedVip,
-): DirectServer {
+): DirectReturnFacts {
   const vipsOfMark = vipsByMark(allocations.marks);
-  const direct = [...services.values()]
+  const directServers = [...services.values()]
     .filter(({ key }) => (key.kind === 'address' ? key.vip === ip : vipsOfMark.get(key.mark)?.includes(ip)))
     .flatMap(({ realServers }) =>
       [...realServers.values()].filter(({ config }) => config.forwarding !== 'NAT'),
     );
-  const realServer = direct.find(({ key }) => neighbours.includes(key.rip))?.key.rip;
-  return direct.length === 0 ? {} : { directReturn: true, ...(realServer && { realServer }) };
+  const realServer = directServers.find(({ key }) => neighbours.includes(key.rip))?.key.rip;
+  return directServers.length === 0 ? {} : { directReturn: true, ...(realServer && { realServer }) };
 }
 
 /**
@@ -91,9 +95,9 @@ export function describeContestedVip({
   poolWithoutAnnounce,
 }: Pick<ContestedVip, 'ip' | 'isHeld'> &
   UnannouncedPool &
-  DirectServer & { readonly hardwareAddress?: string | undefined }): string {
+  DirectReturnFacts & { readonly hardwareAddress?: string | undefined }): string {
   if (hardwareAddress === undefined) return `${ip} is a router of the network. Choose another address.`;
-  const other = `the host with the hardware address ${hardwareAddress}`;
+  const otherHost = `the host with the hardware address ${hardwareAddress}`;
   const [protocol, serverRemedy] =
     ipFamily(ip) === 'IPv4'
       ? ['ARP', 'Keep the VIP on its lo, and set arp_ignore=1 and arp_announce=2 there.']
@@ -107,8 +111,8 @@ export function describeContestedVip({
       `${hardwareAddress} replies for it, so ${effect}.`
     );
   const symptom = isHeld
-    ? `${ip} is claimed by ${other} as well, so some clients reach that host.`
-    : `${ip} belongs to ${other}, which replies for it. This director leaves it alone and probes again every few seconds.`;
+    ? `${ip} is claimed by ${otherHost} as well, so some clients reach that host.`
+    : `${ip} belongs to ${otherHost}, which replies for it. This director leaves it alone and probes again every few seconds.`;
   if (directReturn === true)
     return `${symptom} Check whether it is a DR or TUN server that answers ${protocol}. ${serverRemedy} Any other host must give the address up.`;
   return `${symptom} ${isHeld ? 'Remove the address from one of the two.' : 'Choose another address, or remove it from that host.'}`;

@@ -3,7 +3,10 @@ import type { DirectorFacts, ObjectProblem } from '../types.ts';
 import type { AcceptedAddresses } from './address-records.ts';
 import type { Pools } from './pools.ts';
 
-/** Warns of VIPs that cannot move between directors that run from files. */
+/**
+ * Warns of VIPs that cannot fail over properly between directors that run from files: the address of a director itself,
+ * and an address that each director chooses from a pool on its own.
+ */
 export function warnOfFailoverAddresses(
   { resource, addresses }: AcceptedAddresses,
   { failover }: Pick<DirectorFacts, 'failover'>,
@@ -11,7 +14,9 @@ export function warnOfFailoverAddresses(
 ): readonly ObjectProblem[] {
   if (failover?.isFromFiles !== true) return [];
   const location = { object: objectRefOf(resource), path: ['spec', 'addresses'] };
-  const named = requestedAddresses(resource.spec).map((request) => request.kind === 'fixed' && request.ip);
+  const requestedIps = requestedAddresses(resource.spec).map(
+    (request) => request.kind === 'fixed' && request.ip,
+  );
   return addresses.flatMap(({ ip }) => {
     if (failover.directors.includes(ip) && !pools.isManagedElsewhere(ip))
       return {
@@ -21,7 +26,7 @@ export function warnOfFailoverAddresses(
           `${ip} is in failover.directors. A master that adds it no longer hears that director, and both become ` +
           'masters of all VIPs. Choose another address.',
       };
-    if (named.includes(ip)) return [];
+    if (requestedIps.includes(ip)) return [];
     return {
       ...location,
       reason: 'AllocatedSeparately',

@@ -1,6 +1,7 @@
 /**
- * A VirtualService keeps a VIP that has left all pools. This file alone decides how such a VIP is announced: as by the
- * pool that had it last. VRRP, BGP and the choice of an interface all read the result.
+ * A VirtualService keeps a VIP that has left all pools, which is called a kept VIP here. This file alone decides how
+ * such a VIP is announced: in the same way as by the pool that had it last. VRRP, BGP and the choice of an interface
+ * all read the result.
  */
 import { readLastPool, type AddressPoolResource, type VirtualAddressSpec } from '#api';
 import { cacheSlot, compareIpAddresses, isEqualJson, type Caches, type IpAddress } from '#base';
@@ -38,10 +39,13 @@ export function findLastPool(
       : recordedPool;
   }
   if (uplinks === undefined) return undefined;
-  // Records of 0.6.0 only name the pool, whose `announce` may have changed since. Neighbours must still find the VIP.
-  const origin = pools.get(records.find((record) => record?.pool !== undefined)?.pool ?? '');
-  const fits = origin?.isRouted === true ? findUplink(ip, uplinks) === undefined : origin?.isAnnouncedByL2;
-  return fits === true ? origin?.asLastPool : undefined;
+  // Records of release 0.6.0 have no `lastPool`. They only name the pool, whose `announce` may have changed since. Its
+  // present one is used only if neighbours still find the VIP with it: it is `l2`, or it is `routed` and the VIP is
+  // outside the subnets of the uplinks.
+  const originalPool = pools.get(records.find((record) => record?.pool !== undefined)?.pool ?? '');
+  const isAnnounceUsable =
+    originalPool?.isRouted === true ? findUplink(ip, uplinks) === undefined : originalPool?.isAnnouncedByL2;
+  return isAnnounceUsable === true ? originalPool?.asLastPool : undefined;
 }
 
 /** Whether the address of a record came from a pool with `announce.node`. Such an address is never kept. */
@@ -112,18 +116,21 @@ function addKept(
   kept: ReadonlyMap<string, KeptVip>,
   { addressPools }: Pick<PlanInput, 'addressPools'>,
 ): readonly AddressPoolResource[] {
-  const added = new Map(addressPools.map((pool) => [pool, [...pool.spec.addresses]]));
+  const addressesByPool = new Map(addressPools.map((pool) => [pool, [...pool.spec.addresses]]));
   const sorted = [...kept.values()].toSorted((a, b) => compareIpAddresses(a.ip, b.ip));
   for (const vips of Map.groupBy(sorted, ({ name, announce }) => `${name} ${announce}`).values()) {
     const [first] = vips;
-    const former = first && readLastPool(first);
-    if (first === undefined || former === undefined) continue;
+    const rebuiltPool = first && readLastPool(first);
+    if (first === undefined || rebuiltPool === undefined) continue;
     const pool =
-      [...added.keys()].find(
+      [...addressesByPool.keys()].find(
         ({ metadata, spec }) =>
           metadata.name === first.name && Object.keys(spec.announce ?? {})[0] === kindOf(first),
-      ) ?? former;
-    added.set(pool, [...(added.get(pool) ?? []), ...vips.map(({ ip }) => ({ first: ip, last: ip }))]);
+      ) ?? rebuiltPool;
+    addressesByPool.set(pool, [
+      ...(addressesByPool.get(pool) ?? []),
+      ...vips.map(({ ip }) => ({ first: ip, last: ip })),
+    ]);
   }
-  return Array.from(added, ([pool, addresses]) => ({ ...pool, spec: { ...pool.spec, addresses } }));
+  return Array.from(addressesByPool, ([pool, addresses]) => ({ ...pool, spec: { ...pool.spec, addresses } }));
 }

@@ -24,7 +24,10 @@ export interface MarkCandidate {
   readonly needsMark: boolean;
 }
 
-/** Assigns marks. An owner keeps its mark, and a new owner gets the lowest free number. */
+/**
+ * Assigns the firewall marks that lead packets to IPVS mark services. A VirtualService (an owner) keeps its mark, and a
+ * new one gets the lowest free number.
+ */
 export class MarkAllocator {
   readonly marks: Record<string, MarkAllocation>;
   /** For each mark, its keys in `marks` (`namespace/name vip`) before this reconcile. */
@@ -60,12 +63,13 @@ export class MarkAllocator {
    */
   allocate(owner: string, vips: readonly IpAddress[], claims: Claims): number | undefined {
     const keys = new Map(vips.map((vip) => [`${owner} ${vip}`, vip]));
-    const known = [...keys.keys()]
+    const recordedMark = [...keys.keys()]
       .flatMap((key) => this.marks[key]?.mark ?? [])
       .find((mark) => this.#keysOf.get(mark)?.every((key) => keys.has(key)));
     const mark =
-      known ??
+      recordedMark ??
       this.#inherit({ owner, vips, claims, needsMark: true }) ??
+      // A service that intercepts routed traffic for whole networks has `0.0.0.0` or `::` in place of a VIP.
       (vips.some(isAnyDestination) ? this.#lowestFreeInterceptMark() : this.#lowestFree());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
@@ -77,8 +81,8 @@ export class MarkAllocator {
    * @param name must not have the form `owner vip`
    */
   allocateNamed(name: string, vip: IpAddress): number | undefined {
-    const known = this.marks[name]?.mark;
-    const mark = known === undefined || isLegacyMark(known) ? this.#lowestFree() : known;
+    const recordedMark = this.marks[name]?.mark;
+    const mark = recordedMark === undefined || isLegacyMark(recordedMark) ? this.#lowestFree() : recordedMark;
     if (mark !== undefined) this.marks[name] = { mark, vip, claims: [] };
     return mark;
   }
@@ -112,10 +116,10 @@ export class MarkAllocator {
     const { owner, vips } = candidate;
     let ports = isInterceptMark(mark) ? 0 : Infinity;
     for (const key of keys) {
-      const held = this.marks[key];
-      if (held?.mark !== mark || !vips.includes(held.vip)) return 0;
+      const allocation = this.marks[key];
+      if (allocation?.mark !== mark || !vips.includes(allocation.vip)) return 0;
       if (!key.startsWith(owner.slice(0, owner.indexOf('/') + 1))) return 0;
-      ports = Math.min(ports, countSharedPorts(held, candidate));
+      ports = Math.min(ports, countSharedPorts(allocation, candidate));
     }
     return ports;
   }
@@ -143,9 +147,10 @@ function countSharedPorts(held: MarkAllocation | undefined, { claims }: MarkCand
 }
 
 /**
- * Forgets the legacy marks (version 0.1.0) that can be replaced safely, so that their services get new ones. To IPVS, a
- * new mark is a new service, so the connections of the old one would be cut when its drain ends. Directors also share
- * persistence templates by mark, so a persistent service keeps its mark unless it has bits that other programs act on.
+ * Forgets the legacy marks that can be replaced safely, so that their services get new ones. Legacy marks are those of
+ * the range that version 0.1.0 used. To IPVS, a new mark is a new service, so the connections of the old one would be
+ * cut when its drain ends. Directors also share persistence templates by mark, so a persistent service keeps its mark
+ * unless it has bits that other programs act on (0xff00).
  * @param table the IPVS table with current connection counts
  */
 export function forgetIdleLegacyMarks(
@@ -191,9 +196,9 @@ export function vipsByMark(
 ): ReadonlyMap<number, readonly IpAddress[]> {
   const vips = new Map<number, IpAddress[]>();
   for (const { mark, vip } of Object.values(marks)) {
-    const known = vips.get(mark);
-    if (known === undefined) vips.set(mark, [vip]);
-    else known.push(vip);
+    const vipsOfMark = vips.get(mark);
+    if (vipsOfMark === undefined) vips.set(mark, [vip]);
+    else vipsOfMark.push(vip);
   }
   return vips;
 }

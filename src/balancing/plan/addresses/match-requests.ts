@@ -11,6 +11,7 @@ export interface RecordedAddress {
   readonly pool: string | undefined;
   /** The AddressPool that the VirtualService named for it, if that is another one. */
   readonly namedPool?: string | undefined;
+  /** Whether the VirtualService has given the address up, and the record only waits until it is free. */
   readonly isReleased: boolean;
 }
 

@@ -4,7 +4,8 @@ import type { Pool } from './pools.ts';
 
 /**
  * Counts the addresses of each namespace against `maxAddressesPerNamespace`. An address counts once, for the namespace
- * that it belongs to, and until it is free again. Otherwise a tenant could empty a pool by creating and deleting.
+ * that it belongs to. It goes on counting after its release until it is free again; otherwise a tenant could empty a
+ * pool by creating and deleting VirtualServices.
  */
 export class NamespaceLimits {
   readonly #records: AddressRecords;
@@ -32,10 +33,10 @@ export class NamespaceLimits {
     if (!this.#isEnforced || maxPerNamespace === undefined) return true;
     if (ip !== undefined && !this.#isNew(namespace, ip)) return true;
     const gained = change.gained.filter((address) => this.#isNew(namespace, address));
-    const after = [...this.#addressesOf(namespace), ...gained].filter(
+    const addressesAfterChange = [...this.#addressesOf(namespace), ...gained].filter(
       (address) => !change.left.includes(address),
     );
-    return after.filter((address) => addresses.has(address)).length < maxPerNamespace;
+    return addressesAfterChange.filter((address) => addresses.has(address)).length < maxPerNamespace;
   }
 
   add(namespace: string, ips: readonly IpAddress[]): void {

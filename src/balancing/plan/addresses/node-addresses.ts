@@ -8,7 +8,7 @@ import type { ClusterFacts, DirectorFacts, ObjectProblem } from '../types.ts';
 import type { Pools } from './pools.ts';
 
 type HostContext = { readonly pools: Pools; readonly facts: DirectorFacts };
-const behindNat = 'An address behind NAT is not supported.';
+const behindNatMessage = 'An address behind NAT is not supported.';
 
 /** Returns the name of the Node that has an address in its status. */
 export function findNodeOf(ip: IpAddress, nodes: ClusterFacts['nodes'] = {}): string | undefined {
@@ -34,23 +34,25 @@ export function rejectOnNode(
   const { ports, forwarding, sorryServer, sourceRanges, portGrouping } = resource.spec;
   const object = objectRefOf(resource);
   const reject = (path: FieldPath, reason: Reason, message: string) => ({ object, path, reason, message });
-  const admitting = pools.containing(ip).filter((pool) => pool.admits(resource.metadata.namespace));
-  const pool = `AddressPool ${admitting.map(({ name }) => name).join(', ')}`;
+  const admittingPools = pools.containing(ip).filter((pool) => pool.admits(resource.metadata.namespace));
+  const pool = `AddressPool ${admittingPools.map(({ name }) => name).join(', ')}`;
   if (findNodeOf(ip, facts.cluster?.nodes) === undefined) {
-    const remedy = facts.cluster ? behindNat : 'Without a cluster, use announce.none.';
+    const remedy = facts.cluster ? behindNatMessage : 'Without a cluster, use announce.none.';
     const message = `${pool} has announce.node, but ${ip} is in the status of no Node. ${remedy}`;
     return reject(['spec', 'addresses'], 'AddressNotOfNode', message);
   }
-  const allowed = admitting.flatMap(({ nodePorts = [] }) => nodePorts);
-  const index = ports.findIndex(({ port }) => !allowed.includes(port));
+  const allowedPorts = admittingPools.flatMap(({ nodePorts = [] }) => nodePorts);
+  const index = ports.findIndex(({ port }) => !allowedPorts.includes(port));
   if (index >= 0) {
-    const message = `${pool} does not allow port ${ports[index]?.port} on ${ip}. Its announce.node.ports has ${allowed.join(', ')}.`;
+    const message = `${pool} does not allow port ${ports[index]?.port} on ${ip}. Its announce.node.ports has ${allowedPorts.join(', ')}.`;
     return reject(['spec', 'ports', index, 'port'], 'PortNotInPool', message);
   }
-  const unsupported =
+  const unsupportedFeature =
     [forwarding, sorryServer?.forwarding].find((settings) => settings && settings.method !== 'NAT')?.method ??
     (sourceRanges.length > 0 ? 'A source range' : portGrouping === 'Together' && 'portGrouping: Together');
-  return unsupported ? { object, path: ['spec'], ...describeUnsupportedOnNode(unsupported, ip) } : undefined;
+  return unsupportedFeature
+    ? { object, path: ['spec'], ...describeUnsupportedOnNode(unsupportedFeature, ip) }
+    : undefined;
 }
 
 /**
@@ -66,7 +68,7 @@ export function findMissingOnHost(
     pools.nodeAddresses.includes(ip) && findNodeOf(ip, cluster?.nodes) === nodeName;
   const missing = vips.filter((ip) => isHere(ip) && !ownAddresses.includes(ip));
   if (nodeName === undefined || missing.length === 0) return undefined;
-  const message = `${missing.join(' and ')} is on no interface of ${nodeName}, so no client reaches it. ${behindNat}`;
+  const message = `${missing.join(' and ')} is on no interface of ${nodeName}, so no client reaches it. ${behindNatMessage}`;
   const [object, path] = [objectRefOf(resource), ['spec', 'addresses']];
   return {
     problem: { object, path, reason: 'AddressNotOfNode', message },

@@ -57,7 +57,7 @@ export interface Pool {
    * Addresses of a family in ascending order, from the first range to the last; lazily, as pools may be huge.
    * @param without networks that are left out
    */
-  ascending(family: IpFamily, without: readonly Cidr[]): Generator<IpAddress, undefined>;
+  listAscending(family: IpFamily, without: readonly Cidr[]): Generator<IpAddress, undefined>;
 }
 
 export interface Pools {
@@ -74,20 +74,22 @@ export interface Pools {
   /** Whether another program manages the address on the host. One pool that contains it and says so is enough. */
   isManagedElsewhere(ip: IpAddress): boolean;
   /**
-   * Whether the address is on every director and announced by none. One pool that contains it and says so is enough.
+   * Whether the address is on every director, and reached by routes instead of ARP (`announce.routed`). One pool that
+   * contains it and says so is enough.
    */
   isRouted(ip: IpAddress): boolean;
   isAnnouncedByL2(ip: IpAddress): boolean;
+  /** Whether directors hold the address without a VirtualService (`floatingAddresses`). */
   isFloating(ip: IpAddress): boolean;
   /** Whether the ports of the address that no VirtualService uses are left to the host. */
   isOpen(ip: IpAddress): boolean;
   /** The pools that contain an address. For the address of a node, only those with `announce.node` count. */
   containing(ip: IpAddress): readonly Pool[];
-  /** The first pool that holds the address and admits the namespace. */
-  holding(ip: IpAddress, namespace: string): Pool | undefined;
+  /** Returns the first pool that contains the address and admits the namespace. */
+  findAdmittingPool(ip: IpAddress, namespace: string): Pool | undefined;
   /** The networks in which a namespace may have static real servers: those of all pools that admit it. */
   realServerSet(namespace: string): IpSet;
-  /** The control ports that a namespace may use on a server. */
+  /** The control ports (SSH, kubelet, etcd and the like) that pools allow a namespace to use on a server. */
   allowedControlPorts(namespace: string, ip: IpAddress): readonly number[];
 }
 
@@ -109,10 +111,10 @@ export function compilePools(resources: readonly PoolSource[], labels: Namespace
     get: (name) => byName.get(name),
     nodeAddresses,
     chooseNodeAddress: (family, named, namespace) => {
-      const offered = (nodeAddresses.length === 0 ? [] : list)
+      const firstAddresses = (nodeAddresses.length === 0 ? [] : list)
         .filter((pool) => (named ? pool.name === named : pool.isDefault) && pool.admits(namespace))
-        .flatMap((pool) => pool.ascending(family, []).next().value ?? []);
-      return offered.every((ip) => nodeAddresses.includes(ip)) ? offered[0] : undefined;
+        .flatMap((pool) => pool.listAscending(family, []).next().value ?? []);
+      return firstAddresses.every((ip) => nodeAddresses.includes(ip)) ? firstAddresses[0] : undefined;
     },
     isManagedElsewhere: (ip) =>
       list.some(({ isManagedElsewhere, addresses }) => isManagedElsewhere && addresses.has(ip)),
@@ -121,7 +123,7 @@ export function compilePools(resources: readonly PoolSource[], labels: Namespace
     isFloating: (ip) => list.some(({ floating }) => floating.has(ip)),
     isOpen: (ip) => list.some((pool) => pool.floating.has(ip) || (pool.isOpen && pool.addresses.has(ip))),
     containing: (ip) => list.filter((pool) => contains(pool, ip)),
-    holding: (ip, namespace) => list.find((pool) => contains(pool, ip) && pool.admits(namespace)),
+    findAdmittingPool: (ip, namespace) => list.find((pool) => contains(pool, ip) && pool.admits(namespace)),
     allowedControlPorts: (namespace, ip) =>
       grants.flatMap(({ ports, namespaces, servers }) =>
         namespaces.includes(namespace) && servers.has(ip) ? ports : [],
@@ -156,8 +158,8 @@ function compilePool({ metadata, spec }: PoolSource, labels: NamespaceLabels | u
     maxPerNamespace: spec.maxAddressesPerNamespace,
     intercept: spec.intercept,
     admits: (namespace) => isNamespaceAdmitted(spec, namespace, labels?.get(namespace)),
-    *ascending(family, without): Generator<IpAddress, undefined> {
-      const gaps = without
+    *listAscending(family, without): Generator<IpAddress, undefined> {
+      const excludedRanges = without
         .filter(({ address }) => ipFamily(address) === family)
         .map(rangeOfCidr)
         .toSorted(compareRanges)
@@ -167,8 +169,12 @@ function compilePool({ metadata, spec }: PoolSource, labels: NamespaceLabels | u
         const end = ipToBigInt(last);
         let next = 0;
         for (let value = ipToBigInt(first); value <= end; value++) {
-          for (let gap = gaps[next]; gap !== undefined && gap.first <= value; gap = gaps[++next])
-            if (gap.afterLast > value) value = gap.afterLast;
+          for (
+            let range = excludedRanges[next];
+            range !== undefined && range.first <= value;
+            range = excludedRanges[++next]
+          )
+            if (range.afterLast > value) value = range.afterLast;
           if (value <= end) yield ipFromBigInt(value, family);
         }
       }
@@ -181,8 +187,8 @@ function compareRanges(a: IpRange, b: IpRange): number {
 }
 
 /**
- * `pool namespace` for every namespace that a selector admits, sorted. Everything that depends on namespace labels
- * compares this list, so a label that changes no admission changes nothing.
+ * Returns the text `pool namespace` for every namespace that a pool with a `namespaceSelector` admits, sorted.
+ * Everything that depends on namespace labels compares this list, so a label that changes no admission changes nothing.
  */
 export function selectorAdmissions(
   pools: readonly AddressPoolResource[],

@@ -49,8 +49,8 @@ const anyGroup = ipSet(reservedNetworks);
 const cloudNetworks = ipSet(cloudServiceNetworks.map(parseCidr));
 
 /**
- * Whether an earlier release allowed this reserved address. In the IPv6 networks of cloud services, it rejected only
- * the two addresses of the metadata services.
+ * Whether an earlier release allowed this reserved address. In the IPv6 networks of cloud services, that release
+ * rejected only the two addresses of the metadata services.
  */
 export function wasOnceAllowed(ip: IpAddress): boolean {
   return (

@@ -39,9 +39,10 @@ interface Match {
 }
 
 /**
- * Rebuilds the records of a lost or damaged state file from the kernel, as far as possible. A VirtualService without a
- * recorded address gets the one that it names, or else the one on which its ports lead to its real servers. It thus
- * keeps that address even if no pool would assign it now.
+ * Rebuilds the address records of a lost or damaged state file from the kernel, as far as possible. A record lists the
+ * VirtualServices that use a VIP (`holders`). A VirtualService without a recorded address gets the one that it names,
+ * or else the one on which its ports lead to its real servers. It thus keeps that address even if no pool would assign
+ * it now.
  */
 export function recallServedAddresses(
   records: AddressRecords,
@@ -54,14 +55,14 @@ export function recallServedAddresses(
   observed: Pick<ObservedState, 'table' | 'packetRules'>,
 ): AddressRecords {
   if (observed.table.size === 0) return records;
-  const recorded = new Set(Object.values(records).flatMap(({ holders }) => holders.map(objectKey)));
+  const servicesWithRecord = new Set(Object.values(records).flatMap(({ holders }) => holders.map(objectKey)));
   const openRequests = new Map(
     virtualServices
-      .filter((resource) => !recorded.has(ownerName(resource)))
+      .filter((resource) => !servicesWithRecord.has(ownerName(resource)))
       .map((resource) => [resource, requestedAddresses(resource.spec)]),
   );
   if (openRequests.size === 0) return records;
-  const named = new Set(virtualServices.flatMap(namedAddresses));
+  const namedIps = new Set(virtualServices.flatMap(namedAddresses));
   const served = listServed(observed).filter(({ ip }) => records[ip] === undefined);
   const pools = compilePools(addressPools, namespaceLabels);
   const isOfPool = (
@@ -70,7 +71,7 @@ export function recallServedAddresses(
     ip: IpAddress,
   ): boolean =>
     pool === undefined
-      ? pools.holding(ip, metadata.namespace)?.isDefault === true
+      ? pools.findAdmittingPool(ip, metadata.namespace)?.isDefault === true
       : pools.get(pool)?.addresses.has(ip) === true;
   const matches = findMatches([...openRequests.keys()], realServers, served).map((match) => {
     const { resource, address } = match;
@@ -80,35 +81,35 @@ export function recallServedAddresses(
   });
   // Among equal matches, the one that the pools would assign wins.
   matches.sort((a, b) => b.similarity - a.similarity || Number(b.isInPool) - Number(a.isInPool));
-  const recalled: Record<string, AddressRecords[string]> = {};
+  const rebuiltRecords: Record<string, AddressRecords[string]> = {};
   for (const { resource, address } of matches) {
     const { ip } = address;
     const requests = openRequests.get(resource) ?? [];
-    const pooled = requests.filter(({ kind, family }) => kind === 'pool' && family === ipFamily(ip));
-    const request = named.has(ip)
+    const poolRequests = requests.filter(({ kind, family }) => kind === 'pool' && family === ipFamily(ip));
+    const request = namedIps.has(ip)
       ? requests.find((candidate) => candidate.kind === 'fixed' && candidate.ip === ip)
-      : (pooled.find((candidate) => isOfPool(candidate, resource, ip)) ?? pooled[0]);
-    const others = recalled[ip]?.holders ?? [];
+      : (poolRequests.find((candidate) => isOfPool(candidate, resource, ip)) ?? poolRequests[0]);
+    const otherHolders = rebuiltRecords[ip]?.holders ?? [];
     const ports = address.ports.filter(
       (port) =>
         resource.spec.ports.some((specPort) => isSamePort(specPort, port)) &&
-        !others.some((other) => other.ports.some((taken) => isSamePort(taken, port))),
+        !otherHolders.some((other) => other.ports.some((taken) => isSamePort(taken, port))),
     );
-    if (request === undefined || ports.length === 0 || (others.length > 0 && request.kind === 'pool'))
+    if (request === undefined || ports.length === 0 || (otherHolders.length > 0 && request.kind === 'pool'))
       continue;
     openRequests.set(
       resource,
       requests.filter((other) => other !== request),
     );
     const { namespace, name } = resource.metadata;
-    const pool = request.pool ?? pools.holding(ip, namespace)?.name;
-    recalled[ip] = {
+    const pool = request.pool ?? pools.findAdmittingPool(ip, namespace)?.name;
+    rebuiltRecords[ip] = {
       ...(pool === undefined ? {} : { pool }),
-      ...recalled[ip],
-      holders: [...others, { namespace, name, served: true, ports }],
+      ...rebuiltRecords[ip],
+      holders: [...otherHolders, { namespace, name, served: true, ports }],
     };
   }
-  return Object.keys(recalled).length === 0 ? records : { ...records, ...recalled };
+  return Object.keys(rebuiltRecords).length === 0 ? records : { ...records, ...rebuiltRecords };
 }
 
 /**
@@ -129,8 +130,9 @@ export function noteServedAddresses(
 }
 
 /**
- * Lists our kernel entries that may violate a rule that an earlier release did not have. The kernel proves that they
- * were served before, because no user object can create such an entry now. Usually there are none.
+ * Lists our kernel entries that may violate a rule that an earlier release did not have: a VIP that is also a next hop,
+ * an address that has since become reserved (`wasOnceAllowed`), and a server on a control port such as SSH. The kernel
+ * proves that they were served before, because no user object can create such an entry now. Usually there are none.
  */
 export function listServedBefore(
   observed: Pick<ObservedState, 'table' | 'packetRules' | 'addresses'> & Pick<DirectorFacts, 'nextHops'>,
@@ -146,8 +148,8 @@ export function listServedBefore(
       // Port 0 keeps the port of the packet.
       const first = key.port === 0 ? port : key.port;
       const last = key.port === 0 ? endPort : key.port;
-      for (const control of controlPorts)
-        if (first <= control && control <= last) add({ vip, rip: key.rip, port: control });
+      for (const controlPort of controlPorts)
+        if (first <= controlPort && controlPort <= last) add({ vip, rip: key.rip, port: controlPort });
     }
   });
   return [...found.values()];
@@ -160,6 +162,7 @@ export function countServerEntries({ table }: Pick<ObservedState, 'table'>): num
   return entries;
 }
 
+/** Returns the addresses that the spec asks for by `ip`. */
 export function namedAddresses({ spec }: VirtualServiceResource): readonly IpAddress[] {
   return (spec.addresses ?? []).flatMap(({ ip }) => ip ?? []);
 }
@@ -171,6 +174,7 @@ function findMatches(
   served: readonly ServedAddress[],
 ): readonly Match[] {
   const serversOf = Map.groupBy(realServers, virtualServiceKeyOf);
+  // The key `undefined` stands for no real server at all.
   const byServer = new Map<IpAddress | undefined, ServedAddress[]>();
   for (const address of served) {
     const keys = address.realServers.size === 0 ? [undefined] : address.realServers;
@@ -220,7 +224,10 @@ function listServed(observed: Pick<ObservedState, 'table' | 'packetRules'>): rea
   return [...served.values()];
 }
 
-/** The address and ports of a mark service are read from the iptables rules. */
+/**
+ * Calls `add` for each VIP and port of our kernel services. The addresses and ports of a mark service are read from the
+ * iptables rules.
+ */
 function forEachServed(
   { table, packetRules }: Pick<ObservedState, 'table' | 'packetRules'>,
   add: (ip: IpAddress, port: Port, service: ObservedVirtualService) => void,

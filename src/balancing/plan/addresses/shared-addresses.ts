@@ -2,9 +2,10 @@ import type { IpAddress } from '#base';
 import { requestedAddresses, type AddressRequest, type VirtualServiceResource } from '#api';
 
 /**
- * The addresses that VirtualServices share by a key (`sharedAs`). Each group gets the address that most of its members
- * have on record, and on a tie that of the oldest. VirtualServices that are only now joining the group count only if no
- * member has an address, so they cannot move a member to another address.
+ * The addresses that VirtualServices share by a key (`sharedAs`). The requests with one key form a group. Each group
+ * gets the address that most of its members already have on record, and on a tie that of the oldest. VirtualServices
+ * that are only now joining the group count only if no member has an address, so they cannot move a member to another
+ * address.
  */
 export class SharedAddresses {
   readonly #addresses = new Map<string, IpAddress>();
@@ -19,12 +20,12 @@ export class SharedAddresses {
     recordedOf: (resource: VirtualServiceResource) => ReadonlyMap<number, IpAddress>,
     isMember: (resource: VirtualServiceResource) => boolean,
   ) {
-    const members = new Map<string, Map<IpAddress, number>>();
-    const joining = new Map<string, Map<IpAddress, number>>();
+    const memberCounts = new Map<string, Map<IpAddress, number>>();
+    const joinerCounts = new Map<string, Map<IpAddress, number>>();
     for (const resource of virtualServices) {
       if (resource.spec.addresses?.some(({ sharedAs }) => sharedAs !== undefined) !== true) continue;
       const recorded = recordedOf(resource);
-      const groups = isMember(resource) ? members : joining;
+      const groups = isMember(resource) ? memberCounts : joinerCounts;
       for (const [index, request] of requestedAddresses(resource.spec).entries()) {
         const group = groupOf(resource, request);
         const ip = recorded.get(index);
@@ -33,7 +34,7 @@ export class SharedAddresses {
         groups.set(group, counts.set(ip, (counts.get(ip) ?? 0) + 1));
       }
     }
-    for (const [group, counts] of new Map([...joining, ...members])) {
+    for (const [group, counts] of new Map([...joinerCounts, ...memberCounts])) {
       const maxCount = Math.max(...counts.values());
       const found = [...counts].find(([, count]) => count === maxCount);
       if (found !== undefined) this.#addresses.set(group, found[0]);

@@ -21,17 +21,27 @@ export interface VipAllocationInput {
   readonly virtualServices: readonly VirtualServiceResource[];
   readonly pools: Pools;
   readonly policy: AddressPolicy;
+  /** For each VIP that is in use, the VirtualServices that have it (`holders`). */
   readonly records: AddressRecords;
+  /**
+   * The VIPs that were given up but must not be reassigned yet, each with the reason. Undefined outside the controller.
+   */
   readonly releases: DesiredStateInput['releases'];
+  /**
+   * What the controller knows besides the specs: the addresses that Services and Gateways name (`reserved`) or show in
+   * their statuses (`published`), the VirtualServices that must wait for an address (`waiting`), and those that already
+   * share one (`members`).
+   */
   readonly claims: DesiredStateInput['addressClaims'];
+  /** The VIPs of VirtualServices that this input leaves out. */
   readonly otherAddresses?: DesiredStateInput['otherAddresses'];
   /** Whether this process applies the limits of pools. In a cluster, the controller alone does. */
   readonly appliesLimits: boolean;
   /** The real server addresses, which a pool must not assign. Called only when something is allocated. */
   readonly realServerAddresses: () => ReadonlySet<string>;
   /**
-   * Whether L2 pools assign addresses that end in .0, .255 or :: last. These may be the network or broadcast address of
-   * a subnet, and the controller does not know the directors' subnets.
+   * Whether L2 pools assign the addresses that end in `.0`, `.255` or `::` only when no other is free. These may be the
+   * network or broadcast address of a subnet, and the controller does not know the directors' subnets.
    */
   readonly avoidsSubnetEnds: boolean;
   readonly rejections: RejectionList;
@@ -81,10 +91,13 @@ class VipAllocator {
    */
   readonly #searches = new Map<
     string,
-    { free: Generator<IpAddress, undefined>; lastResorts: AssignedAddress[] }
+    { free: Generator<IpAddress, undefined>; subnetEnds: AssignedAddress[] }
   >();
-  /** Messages by pools and family: thousands of VirtualServices may wait for the same pool. */
-  readonly #exhausted = new Map<string, string>();
+  /**
+   * The messages about exhausted pools, by pools and family. They are cached, because thousands of VirtualServices may
+   * wait for the same pool.
+   */
+  readonly #exhaustedMessages = new Map<string, string>();
   #realServers: ReadonlySet<string> | undefined;
   readonly #shared: SharedAddresses;
   /** Why the current VirtualService does not get an address. */
@@ -109,8 +122,8 @@ class VipAllocator {
   }
 
   /**
-   * Keeps the addresses that one object claims from being chosen for others. A tenant can claim anything, so only what
-   * a pool would grant counts, and nothing if that exceeds a limit.
+   * Keeps the addresses that one object asks for from being chosen for others. A tenant can ask for anything, so only
+   * the addresses that a pool would grant it are reserved, and none if they exceed the limit of its namespace.
    */
   #reserve(namespace: string, ips: readonly IpAddress[]): void {
     const gained: IpAddress[] = [];
@@ -130,9 +143,11 @@ class VipAllocator {
     const { rejections, claims } = this.#input;
     this.#problems = [];
     this.#chosen = [];
-    const why = claims?.waiting[ownerName(resource)];
+    const waitReason = claims?.waiting[ownerName(resource)];
     const assigned =
-      why === undefined ? this.#assignAll(resource) : this.#reject(resource, 0, 'AddressNotFree', why);
+      waitReason === undefined
+        ? this.#assignAll(resource)
+        : this.#reject(resource, 0, 'AddressNotFree', waitReason);
     const isServed = assigned !== undefined && assigned.length > 0;
     const ips = isServed ? assigned.map(({ ip }) => ip) : [];
     this.#limits.add(resource.metadata.namespace, ips);
@@ -157,9 +172,9 @@ class VipAllocator {
     // still shows it. The address of a node counts only while a pool with `announce.node` has it.
     const recorded = (this.#recorded.get(owner) ?? []).filter(({ ip, isReleased }) =>
       wasOfNode(records[ip]) || pools.nodeAddresses.includes(ip)
-        ? pools.holding(ip, resource.metadata.namespace)?.nodePorts !== undefined
+        ? pools.findAdmittingPool(ip, resource.metadata.namespace)?.nodePorts !== undefined
         : !isReleased ||
-          pools.holding(ip, resource.metadata.namespace) !== undefined ||
+          pools.findAdmittingPool(ip, resource.metadata.namespace) !== undefined ||
           claims?.published[owner]?.includes(ip) === true,
     );
     const kept = matchRequests(requests, recorded, pools);
@@ -233,7 +248,7 @@ class VipAllocator {
   /** Keeps a recorded address. If the policy now forbids it, it is not served, and no other address replaces it. */
   #keep(resource: VirtualServiceResource, index: number, ip: IpAddress): AssignedAddress | undefined {
     if (this.#isForbidden(resource, index, ip)) return undefined;
-    const pool = this.#input.pools.holding(ip, resource.metadata.namespace);
+    const pool = this.#input.pools.findAdmittingPool(ip, resource.metadata.namespace);
     if (pool === undefined) {
       this.#input.rejections.warn({
         object: objectRefOf(resource),
@@ -256,17 +271,19 @@ class VipAllocator {
     if (this.#isForbidden(resource, index, ip)) return undefined;
     const { namespace } = resource.metadata;
     if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
-    const holding = this.#input.pools.containing(ip).filter(({ name }) => (poolName ?? name) === name);
-    const admitting = holding.filter((pool) => pool.admits(namespace));
+    const poolsWithAddress = this.#input.pools
+      .containing(ip)
+      .filter(({ name }) => (poolName ?? name) === name);
+    const admitting = poolsWithAddress.filter((pool) => pool.admits(namespace));
     const poolWithRoom = admitting.find((pool) => hasRoom(pool, ip));
     if (poolWithRoom !== undefined) return { ip, pool: poolWithRoom.name };
     if (admitting.length > 0) return this.#rejectOverLimit(resource, index, admitting);
-    if (holding.length > 0) {
+    if (poolsWithAddress.length > 0) {
       return this.#reject(
         resource,
         index,
         'NamespaceNotAdmitted',
-        `${ip} belongs to AddressPool ${holding.map(({ name }) => name).join(', ')}, which does not admit namespace ` +
+        `${ip} belongs to AddressPool ${poolsWithAddress.map(({ name }) => name).join(', ')}, which does not admit namespace ` +
           `${namespace}; let the pool's namespaces or namespaceSelector admit it, or choose another address.`,
       );
     }
@@ -321,15 +338,15 @@ class VipAllocator {
     const postponed: AssignedAddress[][] = [];
     for (const pool of candidates) {
       const key = `${pool.name} ${family}`;
-      const search = this.#searches.get(key) ?? { free: this.#freeAddresses(pool, family), lastResorts: [] };
+      const search = this.#searches.get(key) ?? { free: this.#freeAddresses(pool, family), subnetEnds: [] };
       this.#searches.set(key, search);
       const avoidsEnds = this.#input.avoidsSubnetEnds && pool.isAnnouncedByL2;
       for (let next = search.free.next(); next.done !== true; next = search.free.next()) {
         const found = { ip: next.value, pool: pool.name };
-        if (avoidsEnds && likelySubnetEnd.test(found.ip)) search.lastResorts.push(found);
+        if (avoidsEnds && likelySubnetEnd.test(found.ip)) search.subnetEnds.push(found);
         else if (!this.#taken.has(found.ip)) return found;
       }
-      postponed.push(search.lastResorts);
+      postponed.push(search.subnetEnds);
     }
     return postponed.flat().find(({ ip }) => !this.#taken.has(ip));
   }
@@ -337,7 +354,7 @@ class VipAllocator {
   *#freeAddresses(pool: Pool, family: IpFamily): Generator<IpAddress, undefined> {
     const { policy } = this.#input;
     let rejectedCount = 0;
-    for (const ip of pool.ascending(family, policy.forbiddenNetworks())) {
+    for (const ip of pool.listAscending(family, policy.forbiddenNetworks())) {
       if (this.#isInUse(ip)) continue;
       if (policy.isFree(ip)) yield ip;
       else if (++rejectedCount === maxRejectedAddresses) return;
@@ -390,8 +407,8 @@ class VipAllocator {
 
   #describeExhausted(candidates: readonly Pool[], family: IpFamily): string {
     const names = candidates.map(({ name }) => name).join(', ');
-    const known = this.#exhausted.get(`${names} ${family}`);
-    if (known !== undefined) return known;
+    const cachedMessage = this.#exhaustedMessages.get(`${names} ${family}`);
+    if (cachedMessage !== undefined) return cachedMessage;
     const released = [...(this.#input.releases ?? [])].filter(
       ([ip]) =>
         ipFamily(ip as IpAddress) === family &&
@@ -401,7 +418,7 @@ class VipAllocator {
     const text =
       `AddressPool ${names} has no free ${family} address; add addresses to it.` +
       (why === undefined ? '' : ` Released but not free yet: ${released.length}. ${why}`);
-    this.#exhausted.set(`${names} ${family}`, text);
+    this.#exhaustedMessages.set(`${names} ${family}`, text);
     return text;
   }
 

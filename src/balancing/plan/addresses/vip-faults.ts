@@ -30,9 +30,9 @@ export function reportVipFaults(
         ...fault,
       });
   }
-  const ofPools = faults.flatMap(({ ip, ...fault }) => {
+  const poolRejections = faults.flatMap(({ ip, ...fault }) => {
     const object = desired.acceptedServices.floating.get(ip);
     return object === undefined ? [] : { object, path: ['spec', 'floatingAddresses'], ...fault };
   });
-  return [...rejections.values(), ...ofPools];
+  return [...rejections.values(), ...poolRejections];
 }

@@ -23,8 +23,8 @@ export function placeVip(vip: IpAddress, facts: Facts, pools: Announcements): Vi
 }
 
 /**
- * Returns the bindings of a service's VIP. One that is announced outside the subnets is on `lvs0` as well, because
- * routers may have a route for it to any director instead of resolving it.
+ * Returns the bindings of a service's VIP. One that is announced outside the subnets is on `lvs0` as well (`isDual`),
+ * because routers may have a route for it to any director instead of resolving it.
  */
 export function placeServedVip(vip: IpAddress, facts: Facts, pools: Announcements): readonly VipBinding[] {
   const binding = placeVip(vip, facts, pools);
@@ -66,8 +66,8 @@ function chooseUplink(
   { uplinks, knownUplinks = uplinks, defaultDevices }: Facts,
 ): string | undefined {
   // While its own interface is down, the VIP must not move to another network.
-  const former = findUplink(vip, knownUplinks);
-  if (former !== undefined) return former.name;
+  const knownUplink = findUplink(vip, knownUplinks);
+  if (knownUplink !== undefined) return knownUplink.name;
   const names = knownUplinks.map(({ name }) => name);
   const towardsRouter = defaultDevices?.[ipFamily(vip)] ?? [];
   const candidates =

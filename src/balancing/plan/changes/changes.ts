@@ -26,15 +26,15 @@ import { vipOrMarkOf, createVipMatcher } from '../addresses/mark-allocation.ts';
 import { withInterceptions } from './intercept-actions.ts';
 
 /**
- * Computes the changes of one reconcile in a safe order (see `Phases`), and what the state file must contain before the
- * first change.
+ * Computes the changes of one reconcile in a safe order (see `Phases`), and what the ledger (the director's state file)
+ * must contain before the first change.
  *
  * Equal states give no change. Our entries are edited in place, never deleted and recreated. Foreign entries are never
  * touched. Nothing is removed until every kind of object has been read once (`isComplete`). Real servers drain before
  * they are deleted, services are deleted when they are empty, and addresses are released when no service uses them. An
  * object that is missing from the desired state counts as deleted: the caller has already held back a suspicious mass
  * removal (`evaluateRemoval`).
- * @param sysctlsBefore the values before a director first wrote them, from the state file
+ * @param sysctlsBefore the values before a director first wrote them, from the ledger
  */
 export function computeChanges(
   input: ChangesInput,
@@ -47,7 +47,7 @@ export function computeChanges(
   );
   const context: DiffContext = {
     input,
-    previousDrain: previousDrains,
+    previousDrains,
     phases,
     drains: [],
     hasCutConnections: false,
@@ -56,16 +56,16 @@ export function computeChanges(
     ownersKeepingClients: new Set(),
     mustMoveClients: false,
   };
-  const services = compareTables(input.desired.services, input.observed.table, caches);
-  diffTable(context, services);
-  const vips = computeVipOwnership(input, caches);
+  const comparison = compareTables(input.desired.services, input.observed.table, caches);
+  diffTable(context, comparison);
+  const vipOwnership = computeVipOwnership(input, caches);
   const rules = computeDesiredRules(
     {
       ...input.desired.ruleSources,
       host: withInterceptions(input.desired.ruleSources.host, input),
       services: input.desired.services,
       table: input.observed.table,
-      obsoleteVips: vips.obsolete.map(({ vip }) => vip),
+      obsoleteVips: vipOwnership.obsolete.map(({ vip }) => vip),
       rulesInForce: input.observed.packetRules,
       marks: input.desired.allocations.marks,
     },
@@ -74,8 +74,9 @@ export function computeChanges(
   const sysctls = desiredSysctls(context, rules, sysctlsBefore);
   diffPacketRules(rules, input, phases);
   diffSysctls(sysctls, rules, context);
-  const hasMovedVip = diffVips(context, vips, caches);
-  // Pods on this director wait at weight 0 until the NAT servers of their service are deleted (`holdBackOwnPods`).
+  const hasMovedVip = diffVips(context, vipOwnership, caches);
+  // With `deliverTo: Node`, this director's own node has weight 0 until the old NAT servers of the service are deleted
+  // (`holdBackOwnPods`). So a deletion may let its pods serve again.
   const mayResumeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
   return {
@@ -83,7 +84,7 @@ export function computeChanges(
     packetRules: rules,
     sysctls,
     drains: context.drains,
-    drainSettings: collectDrainSettings(input, services.leftover, caches),
+    drainSettings: collectDrainSettings(input, comparison.leftover, caches),
     servicesToRecount: [
       ...context.servicesToRecount,
       ...caches.map(ifHasDeadZeroWeightServer, input.desired.services).keys(),
@@ -94,20 +95,25 @@ export function computeChanges(
     // address.
     needsFollowUp:
       phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip || mayResumeOwnPods,
-    allocations: pruneAllocations(input, vips, caches),
-    ownedServices: services.owned,
-    ownedVips: vips.owned,
+    allocations: pruneAllocations(input, vipOwnership, caches),
+    ownedServices: comparison.owned,
+    ownedVips: vipOwnership.owned,
   };
 }
 
 /**
- * Selects the services with a server that fails its check and has a configured weight of 0. Such a server must be
- * deleted if it has connections (`isDeadWithConnections`), so its connection counts have to be current.
+ * Selects the services with a server that fails its check and has a configured weight of 0. A failing server with any
+ * other weight no longer has the intent `Serving`. The selected servers must be deleted if they have connections
+ * (`isDeadWithConnections`), so their connection counts have to be current.
  */
 function ifHasDeadZeroWeightServer({ realServers }: DesiredVirtualService): true | undefined {
   return [...realServers.values()].some(({ fault, intent }) => fault && intent === 'Serving') || undefined;
 }
 
+/**
+ * Collects the changes for the services that are missing or differ in the kernel (`outdated`), and for those of ours
+ * that are no longer desired (`leftover`).
+ */
 function diffTable(context: DiffContext, { outdated, leftover }: TableComparison): void {
   const { desired, observed } = context.input;
   for (const key of outdated) {
@@ -166,13 +172,15 @@ function diffSysctls(
 function desiredSysctls(
   { input, ownersKeepingClients, mustMoveClients, hasConnectionsToLostServer }: DiffContext,
   rules: PacketRules,
-  before: SysctlValues,
+  sysctlsBefore: SysctlValues,
 ): SysctlProfile {
-  const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, before);
+  const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, sysctlsBefore);
   // `expire_nodest_conn=1` lets IPVS choose another server for a SYN that matches an old connection entry. A client
   // needs that if it reuses its source port after its server has failed, or if it repeats a SYN because the director
   // has dropped the server's reset.
   const mustReschedule = hasConnectionsToLostServer || input.desired.hasDroppedResets === true;
+  // With `expire_quiescent_template=0`, persistent clients stay with a server of weight 0. The sysctl applies to all
+  // services, so it is set only while no other server must lose its persistent clients.
   const edits = [
     ...(ownersKeepingClients.size > 0 && !mustMoveClients
       ? [[expireQuiescentTemplatePath, '0'] as const]
@@ -226,15 +234,17 @@ function diffVips(
       isRepair: previousBindings.has(formatBinding(binding)),
     });
   if (!input.isComplete || obsolete.length === 0) return false;
-  const unbound = new Set(missing.map(({ vip }) => vip));
+  const vipsWithMissingBinding = new Set(missing.map(({ vip }) => vip));
   // An address stays while any service in the kernel uses it, even a foreign one.
   const isUsed = createVipMatcher(usedVipsAndMarks, input.desired.allocations.marks);
   for (const binding of obsolete) {
     // A VIP that moves to another device keeps its old binding until the new one exists.
-    const isNeeded = desiredVips.has(binding.vip) ? unbound.has(binding.vip) : isUsed(binding.vip);
+    const isNeeded = desiredVips.has(binding.vip)
+      ? vipsWithMissingBinding.has(binding.vip)
+      : isUsed(binding.vip);
     if (!isNeeded) phases.releasedVips.push({ type: 'releaseVip', binding });
   }
-  return obsolete.some(({ vip }) => unbound.has(vip));
+  return obsolete.some(({ vip }) => vipsWithMissingBinding.has(vip));
 }
 
 const listVipOrMark = (service: ObservedVirtualService) => [vipOrMarkOf(service)];

@@ -13,7 +13,7 @@ export interface RepairLog {
    * cover the whole IPVS table after a flush.
    */
   readonly firstExpiryMs: number;
-  /** By entry: see `entryOfChange`. */
+  /** The keys name the repaired entries, as `entryOfChange` and `repairSubjects` do. */
   readonly entries: ReadonlyMap<string, RepairHistory>;
   /** The entries that another program keeps changing, sorted. */
   readonly contested: readonly string[];
@@ -154,7 +154,7 @@ function isNetworkManagerEntry(entry: string): boolean {
   return entry === repairSubjects.routing || entry === repairSubjects.sharedVips;
 }
 
-/** What the director can see of other programs on the host. */
+/** What the director can see of other programs on the host, to guess which of them changes its entries. */
 export interface WriterHints {
   /** Interface names. */
   readonly interfaces: readonly string[];
@@ -164,7 +164,7 @@ export interface WriterHints {
 
 /** Names the program that probably changes the entries, and the remedy; undefined if the hints point to none. */
 export function likelyWriter({ interfaces, processes }: WriterHints): string | undefined {
-  const signs: readonly (readonly [isThere: boolean, writer: string])[] = [
+  const suspects: readonly (readonly [isThere: boolean, writer: string])[] = [
     [
       interfaces.includes('kube-ipvs0'),
       'kube-proxy in ipvs mode (interface kube-ipvs0); run it in nftables or iptables mode on directors, or list the pools in its ipvs.excludeCIDRs',
@@ -178,7 +178,7 @@ export function likelyWriter({ interfaces, processes }: WriterHints): string | u
       'keepalived; remove its virtual_server blocks or stop it on directors',
     ],
   ];
-  return signs.find(([isPresent]) => isPresent)?.[1];
+  return suspects.find(([isPresent]) => isPresent)?.[1];
 }
 
 /**

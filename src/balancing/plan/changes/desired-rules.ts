@@ -28,7 +28,10 @@ interface DesiredRulesInput extends RuleSources {
 
 /** Everything from which the iptables rules of an address are computed. */
 interface RuleInputs extends RuleSources {
-  /** What draining and foreign services in the kernel add to the desired rules, by service. */
+  /**
+   * By service key: what the rules must still cover besides the desired state, such as the ports of draining services
+   * and of other programs' services.
+   */
   readonly leftovers: ReadonlyMap<string, Leftovers>;
   /**
    * The ports from which NAT servers reply, by the servers' network. A firewall in FORWARD must accept these packets.
@@ -44,18 +47,21 @@ const lastRules = cacheSlot<RuleInputs & { readonly rules: PacketRules }>();
 
 /**
  * Computes the iptables rules of a reconcile. They are joined by address from `parts`, each of which has the rules of
- * one VirtualService or address. Only addresses whose inputs have changed since the last reconcile are computed again.
+ * one VirtualService or address, and from what draining services still need (`withLeftovers`). Only addresses whose
+ * inputs have changed since the last reconcile are computed again.
  */
 export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
   const { parts, host, rulesInForce = emptyPacketRules } = input;
-  const pairs = pairServices(input, caches);
-  const leftovers = caches.map(findLeftovers, pairs);
+  const servicePairs = pairServices(input, caches);
+  const leftovers = caches.map(findLeftovers, servicePairs);
+  // `acceptIn` lists the chains in which the host's firewall denies packets, so that ours must be accepted there. With
+  // `leavesFirewall`, the firewall's owner does that.
   const isForwardDenied = host.acceptIn?.some((chain) => chain.endsWith('FORWARD')) === true;
   const natReplyPorts = collectNatReplyPorts(
-    isForwardDenied && host.leavesFirewall !== true ? pairs : emptyMap,
+    isForwardDenied && host.leavesFirewall !== true ? servicePairs : emptyMap,
     caches,
   );
-  const refusalPorts = collectRefusalPorts(pairs, caches);
+  const refusalPorts = collectRefusalPorts(servicePairs, caches);
   const sources = {
     parts,
     host,
@@ -65,7 +71,10 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
     obsoleteVips: new Set(input.obsoleteVips),
     rulesInForce,
   };
-  const [partsOf, leftoversOf] = [caches.index(vipsOfPart, parts), caches.index(vipsOfLeftovers, leftovers)];
+  const [partKeysByVip, leftoverKeysByVip] = [
+    caches.index(vipsOfPart, parts),
+    caches.index(vipsOfLeftovers, leftovers),
+  ];
 
   const slot = caches.slot(lastRules);
   const last = isSameList(slot.last?.host.acceptIn, host.acceptIn) ? slot.last : undefined;
@@ -73,18 +82,20 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   const changedInKernel = last === undefined ? [] : listChangedAddresses(last.rulesInForce, rulesInForce);
   const affected = new Set([
     ...listAffectedAddresses(last, sources),
-    ...changedInKernel.filter((vip) => leftoversOf.has(vip) || sources.obsoleteVips.has(vip)),
+    ...changedInKernel.filter((vip) => leftoverKeysByVip.has(vip) || sources.obsoleteVips.has(vip)),
   ]);
   const partsByAddress = new Map<string, ReadonlyMap<IpAddress, AddressRules>>();
   const rulesOf = (vip: IpAddress): AddressRules => {
-    const desiredRules = (partsOf.get(vip) ?? []).map((key) => {
+    const desiredRules = (partKeysByVip.get(vip) ?? []).map((key) => {
       if (!partsByAddress.has(key)) partsByAddress.set(key, splitByAddress(parts.get(key) ?? {}));
       return partsByAddress.get(key)?.get(vip) ?? {};
     });
+    // `answers` is the rule list that lets the replies of NAT servers through the firewall, and `refusals` the one that
+    // queues their TCP resets.
     const serverRules = { answers: natReplyPorts.get(vip) ?? [], refusals: refusalPorts.get(vip) ?? [] };
     return withLeftovers(joinAddressRules([...desiredRules, serverRules]), {
       vip,
-      leftovers: (leftoversOf.get(vip) ?? []).flatMap((key) => leftovers.get(key) ?? []),
+      leftovers: (leftoverKeysByVip.get(vip) ?? []).flatMap((key) => leftovers.get(key) ?? []),
       isObsoleteVip: sources.obsoleteVips.has(vip),
       rulesInForce: rulesOfVip(rulesInForce, vip),
     });
@@ -95,24 +106,28 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   return slot.last.rules;
 }
 
-function listAffectedAddresses(last: RuleInputs | undefined, now: RuleInputs): readonly IpAddress[] {
+function listAffectedAddresses(last: RuleInputs | undefined, current: RuleInputs): readonly IpAddress[] {
   return [
-    ...listEdits(last?.parts, now.parts).flatMap(({ oldValue, newValue }) =>
+    ...listEdits(last?.parts, current.parts).flatMap(({ oldValue, newValue }) =>
       [oldValue, newValue].flatMap(vipsOfPart),
     ),
-    ...listEdits(last?.leftovers, now.leftovers).flatMap(({ oldValue, newValue }) =>
+    ...listEdits(last?.leftovers, current.leftovers).flatMap(({ oldValue, newValue }) =>
       [oldValue, newValue].flatMap(vipsOfLeftovers),
     ),
     ...[
-      ...listEdits(last?.natReplyPorts, now.natReplyPorts),
-      ...listEdits(last?.refusalPorts, now.refusalPorts),
+      ...listEdits(last?.natReplyPorts, current.natReplyPorts),
+      ...listEdits(last?.refusalPorts, current.refusalPorts),
     ].flatMap(({ oldValue, newValue }) => (newValue ?? oldValue)?.[0]?.network ?? []),
-    ...[...now.obsoleteVips, ...(last?.obsoleteVips ?? [])].filter(
-      (vip) => now.obsoleteVips.has(vip) !== last?.obsoleteVips.has(vip),
+    ...[...current.obsoleteVips, ...(last?.obsoleteVips ?? [])].filter(
+      (vip) => current.obsoleteVips.has(vip) !== last?.obsoleteVips.has(vip),
     ),
   ];
 }
 
+/**
+ * Lists every address for which a part has rules. `sourceVips` are source addresses of SNAT, and `remotePorts` are
+ * ports on the addresses of other nodes.
+ */
 function vipsOfPart({
   vips = [],
   claims = [],

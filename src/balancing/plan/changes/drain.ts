@@ -14,6 +14,10 @@ import {
 /** How often connection counts are read during a drain. */
 export const drainRecheckMs = 1000;
 
+/**
+ * What is needed to start or continue the drain of a real server. `service` and `realServer` are their keys in the IPVS
+ * table.
+ */
 export interface DrainStart {
   readonly service: string;
   readonly realServer: string;
@@ -49,7 +53,7 @@ export function drainRecord(start: DrainStart, before: DrainRecord | undefined):
 /**
  * An endpoint's own deadline (the end of a pod's grace period) takes precedence: cutting connections earlier is
  * needless, and afterwards the pod is gone. All other endpoints get the drain timeout of the VirtualService. UDP
- * servers get `udpMs`, capped by their own deadline.
+ * servers get the shorter drain time for flows (`udpMs`), capped by their own deadline.
  */
 function drainDeadlineMs(
   { settings, isUdp }: Pick<DrainStart, 'settings' | 'isUdp'>,
@@ -63,15 +67,15 @@ function drainDeadlineMs(
 /**
  * Collects the drain settings that differ from the defaults, by service. The state file keeps them, so that they still
  * apply after the VirtualService is deleted.
- * @param leftover the services that are no longer desired, which keep their stored settings
+ * @param leftoverKeys the services that are no longer desired, which keep their stored settings
  */
 export function collectDrainSettings(
   { desired, drainSettings }: ChangesInput,
-  leftover: readonly string[],
+  leftoverKeys: readonly string[],
   caches: Caches,
 ): ChangePlan['drainSettings'] {
   const desiredSettings = caches.memo(toRecord, caches.map(unlessDefault, desired.services), {});
-  const leftoverSettings = leftover.flatMap((key) =>
+  const leftoverSettings = leftoverKeys.flatMap((key) =>
     drainSettings?.[key] ? [[key, drainSettings[key]] as const] : [],
   );
   return leftoverSettings.length === 0
@@ -113,10 +117,10 @@ interface DrainStep {
 
 /**
  * Updates the record of a draining real server from its current connections. The drain ends when the deadline has
- * passed, when no connection is left, or when the server has had no active connection for the settle time. The kernel
- * counts a half-closed transfer as inactive although it may still move data, so inactive connections prolong the drain
- * by that time. Persistence templates count only if the server keeps its clients. Otherwise the kernel has chosen
- * another server for them (ip_vs_check_template).
+ * passed, when no connection is left, or when the server has had no active connection for `settleMs`. The kernel counts
+ * a half-closed transfer as inactive although it may still move data, so inactive connections prolong the drain by that
+ * time. Persistence templates count only if the server keeps its persistent clients (`keepsClients`). Otherwise the
+ * kernel has chosen another server for them (ip_vs_check_template).
  *
  * Counts end a drain only if the server already had weight 0 when they were read. Otherwise a new connection may be on
  * its way.

@@ -4,7 +4,10 @@ import type { VirtualServiceConfig } from '#ipvs/pure';
 import { defaultDrainSettings, type DrainSettings, type Intent, type ServerFault } from '../types.ts';
 
 /**
- * Why a real server leaves. Besides the `intent` of a desired server, there are these reasons:
+ * Why a real server leaves. Most reasons are the `Intent` of a server that is still in the desired state, such as
+ * `Failed`, `Unready`, `Terminating`, `Drained` (by the user), `Standby` (not needed now) or `ForceRemoved` (without a
+ * drain). `Serving` means that it is configured with weight 0, and must leave because it fails its check or its
+ * scheduler cannot skip it. The other reasons are:
  * - `Moved`: it goes on serving in another kernel service, as after a change of `portGrouping`.
  * - `Removed`: no object has it any more.
  * - `Inherited`: it had left before a failover, and the new VRRP master has added it again at weight 0, for the
@@ -58,8 +61,9 @@ export interface ExitContext {
 /**
  * Decides how a real server leaves: what happens to its TCP connections, UDP flows and persistent clients. IPVS moves a
  * UDP flow to another server only when its server is deleted.
- * @param fault how the server fails its check. Undefined if it passes, or if its response says that it wants no
- * clients, which shows that it is alive.
+ * @param fault how the server fails its check: its port is closed (`Refusing`), it sends no packets (`Silent`), or its
+ * response is wrong (`Broken`). Undefined if it passes, or if its response says that it wants no clients, which shows
+ * that it is alive.
  */
 export function exitOf(
   reason: LeaveReason,

@@ -13,7 +13,7 @@ import { hasOwnerFlag, type Change, type ChangePlan, type ChangeReason, type Dra
 
 /** Changes as `lvs-operator plan` prints them: `+` adds, `~` changes in place, `-` removes. */
 
-const reasons: Readonly<Record<ChangeReason, string>> = {
+const reasonTexts: Readonly<Record<ChangeReason, string>> = {
   New: 'new',
   Changed: 'changed',
   Drift: 'changed by another program, repaired',
@@ -39,7 +39,7 @@ export function formatChange(change: Change): string {
       return `- address ${change.binding.vip} on ${change.binding.device}`;
     case 'ipvs': {
       const owner = change.owner === undefined ? '' : `${formatObjectRef(change.owner)}: `;
-      return `${formatOperation(change.operation)}  (${owner}${reasons[change.reason]})`;
+      return `${formatOperation(change.operation)}  (${owner}${reasonTexts[change.reason]})`;
     }
   }
 }
@@ -73,7 +73,9 @@ function formatOperation(operation: IpvsOperation): string {
   }
 }
 
-/** In the words of ipvsadm where it has some. Undefined for a flag that we never set. */
+/**
+ * Formats each flag of a service, in the words of ipvsadm where it has some. Undefined for a flag that we never set.
+ */
 const flagWords: Readonly<Record<ServiceFlag, ((config: VirtualServiceConfig) => string) | undefined>> = {
   PERSISTENT: (config) =>
     `persistent ${config.persistenceTimeoutSeconds}s /${config.persistencePrefixLength}`,

@@ -16,20 +16,22 @@ const keyOf = ({ family, mark }: Pick<Interception, 'family' | 'mark'>): string 
  */
 export function withInterceptions(rules: HostWideRules, input: Input): HostWideRules {
   const { desired, observed, isComplete } = input;
-  const current = desired.acceptedServices.interceptions.map(({ whenUnavailable, ...traffic }) => ({
-    ...traffic,
-    action: chooseAction(keyOf(traffic), whenUnavailable, input),
-  }));
-  const leaving = (observed.packetRules?.interceptions ?? [])
+  const desiredInterceptions = desired.acceptedServices.interceptions.map(
+    ({ whenUnavailable, ...traffic }) => ({
+      ...traffic,
+      action: chooseAction(keyOf(traffic), whenUnavailable, input),
+    }),
+  );
+  const leavingInterceptions = (observed.packetRules?.interceptions ?? [])
     .filter(
       (interception) => !desired.services.has(keyOf(interception)) && observed.table.has(keyOf(interception)),
     )
     .map((interception): Interception => (isComplete ? { ...interception, action: 'Drain' } : interception));
-  const all = [...current, ...leaving];
-  if (all.length === 0) return rules;
+  const allInterceptions = [...desiredInterceptions, ...leavingInterceptions];
+  if (allInterceptions.length === 0) return rules;
   // The real servers of all intercepting services are exempt from every interception. Otherwise two groups of caches
   // could pass a request back and forth.
-  const serverAddresses = all
+  const serverAddresses = allInterceptions
     .flatMap((interception) => [
       desired.services.get(keyOf(interception)),
       observed.table.get(keyOf(interception)),
@@ -37,7 +39,7 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
     .flatMap((service) =>
       [...(service?.realServers.values() ?? [])].map(({ key }) => networkOfHost(key.rip)),
     );
-  const interceptions = all.map((interception) => ({
+  const interceptions = allInterceptions.map((interception) => ({
     ...interception,
     exemptSources: exemptionsIn(interception.sources, [...interception.exemptSources, ...serverAddresses]),
     exemptDestinations: exemptionsIn(interception.destinations, [
@@ -49,8 +51,8 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
 }
 
 /**
- * Chooses what happens to new connections. Without a usable server, they are rejected (`Refuse`) or routed past IPVS.
- * With `Drain`, IPVS still keeps the open ones; with `Route`, it gets nothing.
+ * Chooses what happens to new connections. With a usable server, IPVS gets them (`Serve`). Without one, they are
+ * rejected (`Refuse`) or routed past IPVS. With `Drain`, IPVS still keeps the open ones; with `Route`, it gets nothing.
  */
 function chooseAction(
   key: string,

@@ -26,8 +26,9 @@ import { findRegrouped } from './regrouped.ts';
 /** The input and the results of one comparison with the IPVS table. */
 export interface DiffContext {
   readonly input: ChangesInput;
-  /** Drain records of earlier reconciles. */
-  readonly previousDrain: DrainIndex;
+  /** The drain records of earlier reconciles, by the keys of service and server (`formatEntry`). */
+  readonly previousDrains: DrainIndex;
+  /** The changes collected so far, grouped by the step of the reconcile in which they are applied. */
   readonly phases: Phases;
   /** Drain records after this reconcile. */
   readonly drains: DrainRecord[];
@@ -73,7 +74,7 @@ const closeGraceMs = 3000;
 export function drainOrDelete(leaving: LeavingServer): number | undefined {
   const { key, service, serverKey, observed, desired, context } = leaving;
   const { input, phases } = context;
-  const previousDrain = context.previousDrain.get(formatEntry(key, serverKey));
+  const previousDrain = context.previousDrains.get(formatEntry(key, serverKey));
   const server = desired?.realServers.get(serverKey);
   const previous = input.previous?.services.get(key)?.realServers.get(serverKey);
   const owner = server?.owner ?? previous?.owner;
@@ -81,12 +82,14 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
     if (previousDrain !== undefined) context.drains.push(previousDrain);
     return observed.config.weight;
   }
-  const exitPlan = findExit(leaving, previousDrain);
-  const { exit, start } = exitPlan;
+  const exitDecision = findExit(leaving, previousDrain);
+  const { exit, start } = exitDecision;
   const { active, inactive, persistent } = observed.connections;
   const isPersistent = (service.config.flags & serviceFlags.PERSISTENT) !== 0;
+  // A server that the user has drained keeps its persistent clients (`Stay`). A failing or terminating one must lose
+  // them (`Move`).
   const keepsClients = isPersistent && desired !== undefined && exit.stickyClients === 'Stay';
-  const { record, end } = advanceDrain(leaving, { ...exitPlan, keepsClients }, previousDrain);
+  const { record, end } = advanceDrain(leaving, { ...exitDecision, keepsClients }, previousDrain);
   const target = { service: service.key, realServer: observed.key };
   if (end !== undefined && input.isComplete) {
     context.hasCutConnections ||= exit.tcp === 'Cut' || end !== 'Drained' || active + inactive > 0;
@@ -104,12 +107,14 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
   if (keepsClients) context.ownersKeepingClients.add(desired.owner);
   const config: RealServerConfig = { ...(server?.config ?? observed.config), weight: 0 };
   if (record === undefined || isSameRealServerConfig(observed.config, config)) return 0;
+  // If a server that was already draining differs from its unchanged desired config, another program has edited it
+  // (`Drift`).
   const isDesiredUnchanged = !server || !previous || isSameRealServerConfig(previous.config, server.config);
   const reason =
     previousDrain && isDesiredUnchanged ? 'Drift' : observed.config.weight > 0 ? 'Quiesced' : 'Changed';
   const change = ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner);
   // A moved server keeps its weight until the iptables rules lead clients to its new service.
-  phases.quiesced.push(exitPlan.why === 'Moved' ? { ...change, awaitsRules: true } : change);
+  phases.quiesced.push(exitDecision.why === 'Moved' ? { ...change, awaitsRules: true } : change);
   return 0;
 }
 
@@ -123,9 +128,9 @@ function findExit(
   readonly start: DrainStart;
   readonly hasFlows: boolean;
 } {
-  const { desired: state, previous, nowMs } = input;
+  const { desired: desiredNow, previous, nowMs } = input;
   // After a change of `portGrouping`, another kernel service succeeds a service that is no longer desired.
-  const findSuccessorIn = (desiredState = state) =>
+  const findSuccessorIn = (desiredState = desiredNow) =>
     desired ? undefined : findRegrouped(service.key, observed.key, desiredState);
   const successor = findSuccessorIn();
   const server = desired ? desired.realServers.get(serverKey) : successor?.server;
@@ -136,20 +141,21 @@ function findExit(
     (previousService ?? successor?.service ?? findSuccessorIn(previous)?.service)?.drain ??
     input.drainSettings?.[key] ??
     defaultDrainSettings;
-  // The server is at weight 0 without a drain, and the last reconcile did not want it. So a new VRRP master has added
-  // it for connections of the old master.
+  // A server is inherited if it is at weight 0 without a drain record, and the last reconcile did not want it. A new
+  // VRRP master adds such servers for the connections that it takes over from the old master.
   const isInherited =
     !previousDrain && observed.config.weight === 0 && previousService?.realServers.has(serverKey) === false;
   const intent: LeaveReason = server?.intent ?? (isInherited ? 'Inherited' : 'Removed');
-  const udpPorts = countUdpPorts(service.key, state.allocations.marks);
+  const udpPorts = countUdpPorts(service.key, desiredNow.allocations.marks);
   // Only TCP connections count as active. A mark service can still have some after its TCP port has moved to another
   // service, and then does not drain like a pure UDP service.
   const hasTcp = service.key.kind === 'mark' && observed.connections.active > 0;
-  const isUdp = !hasTcp && isUdpService(service.key, state.allocations.marks);
+  const isUdp = !hasTcp && isUdpService(service.key, desiredNow.allocations.marks);
   const hasFlows = udpPorts > 0 && observed.connections.inactive > 0;
   const why = intent === 'Serving' && !desired ? 'Moved' : intent;
-  // If the port belongs to the node itself again, a drain would keep the host's own clients from it.
-  const exit = exitOf(isReturnedToHost(service.key, state) ? 'ForceRemoved' : why, server?.fault, {
+  // If the service was on a port of the node's own address, and the pool no longer lists that port, its servers go at
+  // once. During a drain, IPVS would keep clients from the host's own program on that port.
+  const exit = exitOf(isReturnedToHost(service.key, desiredNow) ? 'ForceRemoved' : why, server?.fault, {
     config: (desired ?? successor?.service ?? service).config,
     drain,
     udpPorts,
@@ -169,7 +175,10 @@ function findExit(
 }
 
 /**
- * Starts or continues the drain of a server, and decides whether it ends now.
+ * Starts or continues the drain of a server, and decides whether it ends now. `exit` says for TCP and UDP whether
+ * connections may go on without a limit (`Keep`) or until the deadline (`Drain`), get `closeGraceMs` to finish
+ * (`Close`), or end at once (`Cut`). With `exit.keepsPlace`, even an idle server stays, to keep its place in the hash
+ * table of `sh`.
  * @returns no record for a server that stays at weight 0 without a deadline, and an `end` for one to delete now
  */
 function advanceDrain(
@@ -184,9 +193,12 @@ function advanceDrain(
     (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && desired !== undefined && !hasFlows;
   if (staysWithoutDeadline && observed.config.weight === 0 && exit.tcp !== 'Cut') return {};
   const { record, end } = stepDrain(drainRecord(start, previousDrain), observed, nowMs, keepsClients);
-  const cutReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
+  const immediateEndReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
   if (exit.tcp === 'Cut')
-    return { record, end: refusesAtWeightZero((desired ?? service).config) ? cutReason : 'DrainDeadline' };
+    return {
+      record,
+      end: refusesAtWeightZero((desired ?? service).config) ? immediateEndReason : 'DrainDeadline',
+    };
   const { sinceMs, idleSinceMs = Infinity } = record;
   // In a service with both TCP and UDP, flows move only when the server is deleted. That happens `closeGraceMs` after
   // its last active TCP connection, or with `Close`, that long after the start of the drain.

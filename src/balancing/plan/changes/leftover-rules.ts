@@ -18,8 +18,8 @@ export interface Leftovers {
   /** A `Draining` service is ours, and no longer desired. */
   readonly kind: 'Desired' | 'Draining' | 'Foreign';
   /**
-   * Whether it is `Draining`, but takes new clients because an edit of several objects is only half written (see
-   * `bridgeEdits`).
+   * Whether it is `Draining`, but still takes new clients, because a change of several objects has only partly arrived,
+   * and the old service is kept until the rest does (`bridgeEdits`).
    */
   readonly isBridged: boolean;
   /** The VIPs and ports that clients connect to. */
@@ -100,32 +100,36 @@ export function withLeftovers(
   if (leftovers.length === 0 && !isObsoleteVip) return desired;
   const isOwnVip = desired.vips.length > 0 || isObsoleteVip;
   const bridgedSpans = leftovers.flatMap(({ isBridged, spans }) => (isBridged ? spans : []));
-  const parts = leftovers.flatMap(({ kind, isBridged, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
-    if (kind === 'Foreign' && !isOwnVip) return [];
-    const spansOnVip = service.spans.filter((span) => span.vip === vip);
-    const spans =
-      kind === 'Desired'
-        ? spansOnVip
-        : subtractSpans(spansOnVip, [...desired.claims, ...(isBridged ? [] : bridgedSpans)]);
-    // SNAT and connection tracking stay until the last NAT server is gone. Without them, its replies would bypass the
-    // director.
-    const keepsSourceNat = kind === 'Draining' || (kind === 'Desired' && hasLeavingNat);
-    return {
-      tracked: hasLeavingNat ? (kind === 'Foreign' ? spansOnVip : spans) : [],
-      // Ports with DR or TUN servers, whose packets must not be relayed.
-      mixed: hasDirectReturn ? spansOnVip : [],
-      sourceNat: keepsSourceNat ? clipToSpans(rulesInForce.sourceNat, spans) : [],
-      podSourceNat: keepsSourceNat ? clipToSpans(rulesInForce.podSourceNat, spans) : [],
-      routed: keepsSourceNat ? clipToSpans(rulesInForce.routed, spans) : [],
-      ...(kind === 'Foreign' && { claims: admitAll(spans, mark) }),
-      ...(kind === 'Draining' && spans.length > 0 && copyRules(spans, mark, rulesInForce)),
-    };
-  });
+  const leftoverRules = leftovers.flatMap(
+    ({ kind, isBridged, mark, hasLeavingNat, hasDirectReturn, ...service }) => {
+      if (kind === 'Foreign' && !isOwnVip) return [];
+      const spansOnVip = service.spans.filter((span) => span.vip === vip);
+      const spans =
+        kind === 'Desired'
+          ? spansOnVip
+          : subtractSpans(spansOnVip, [...desired.claims, ...(isBridged ? [] : bridgedSpans)]);
+      // SNAT and connection tracking stay until the last NAT server is gone. Without them, its replies would bypass the
+      // director.
+      const keepsSourceNat = kind === 'Draining' || (kind === 'Desired' && hasLeavingNat);
+      // `tracked` ports must stay in conntrack. `podSourceNat` is SNAT for clients that are pods, and `routed` lists the
+      // ports whose connections directors relay to each other.
+      return {
+        tracked: hasLeavingNat ? (kind === 'Foreign' ? spansOnVip : spans) : [],
+        // Ports with DR or TUN servers, whose packets must not be relayed.
+        mixed: hasDirectReturn ? spansOnVip : [],
+        sourceNat: keepsSourceNat ? clipToSpans(rulesInForce.sourceNat, spans) : [],
+        podSourceNat: keepsSourceNat ? clipToSpans(rulesInForce.podSourceNat, spans) : [],
+        routed: keepsSourceNat ? clipToSpans(rulesInForce.routed, spans) : [],
+        ...(kind === 'Foreign' && { claims: admitAll(spans, mark) }),
+        ...(kind === 'Draining' && spans.length > 0 && copyRules(spans, mark, rulesInForce)),
+      };
+    },
+  );
   // If the address is not ours, it may also carry the ports of the program that added it, so no port on it is rejected.
   const address = isOwnVip ? { vips: [vip] } : { sharedVips: [vip] };
   // A VIP that leaves its unclaimed ports to the host (`openVips`) goes on doing so until it is released.
   const openVips = desired.vips.length === 0 ? rulesInForce.openVips : [];
-  return joinAddressRules([desired, { ...address, openVips }, ...parts]);
+  return joinAddressRules([desired, { ...address, openVips }, ...leftoverRules]);
 }
 
 /**
@@ -137,9 +141,9 @@ function copyRules(
   mark: number | undefined,
   rulesInForce: AddressRules,
 ): Partial<AddressRules> {
-  const known = clipToSpans(rulesInForce.claims, spans).filter((claim) => claim.mark === mark);
+  const knownClaims = clipToSpans(rulesInForce.claims, spans).filter((claim) => claim.mark === mark);
   return {
-    claims: [...known, ...admitAll(subtractSpans(spans, known), mark)],
+    claims: [...knownClaims, ...admitAll(subtractSpans(spans, knownClaims), mark)],
     mssClamps: clipToSpans(
       rulesInForce.mssClamps.map((clamp) => ({ ...clamp, protocol: 'TCP' as const })),
       spans,
@@ -150,6 +154,7 @@ function copyRules(
   };
 }
 
+/** Returns claims that open these ports to every source address. */
 function admitAll(spans: readonly PortSpan[], mark: number | undefined): readonly VipClaim[] {
   return spans.map((span) => ({ ...span, sourceRanges: [], mark }));
 }

@@ -14,22 +14,26 @@ export function holdBackOwnPods(
   observed: ObservedVirtualService,
   paths: NodePaths | undefined,
 ): DesiredVirtualService {
+  // `paths` has an entry for each director, with the addresses at which IPVS reaches that node's pods. This host's
+  // entry has its own MAC address.
   const ownNode = paths?.nodes.find(({ hardwareAddress }) => hardwareAddress === paths.hardwareAddress);
   if (ownNode === undefined) return service;
-  const serving = [...service.realServers].filter(([, { config }]) => config.weight > 0);
-  const ownEntry = serving.find(([, { key }]) => ownNode.addresses.includes(key.rip));
+  const servingServers = [...service.realServers].filter(([, { config }]) => config.weight > 0);
+  const ownEntry = servingServers.find(([, { key }]) => ownNode.addresses.includes(key.rip));
   if (ownEntry === undefined) return service;
-  const leaving = [...observed.realServers].filter(
+  // A service is `bridged` while old servers are kept in it through a half-written edit. Its NAT servers are then about
+  // to leave too.
+  const leavingNatServers = [...observed.realServers].filter(
     ([key, { config }]) =>
       config.forwarding === 'NAT' && (service.bridged !== undefined || !service.realServers.has(key)),
   );
-  if (leaving.length === 0) return service;
+  if (leavingNatServers.length === 0) return service;
   const [name, server] = ownEntry;
   const realServers = new Map(service.realServers).set(name, {
     ...server,
     config: { ...server.config, weight: 0 },
   });
-  for (const [key, natServer] of serving.length > 1 ? [] : leaving)
+  for (const [key, natServer] of servingServers.length > 1 ? [] : leavingNatServers)
     realServers.set(key, { ...server, key: natServer.key, config: natServer.config, intent: 'ForceRemoved' });
   return { ...service, realServers };
 }

@@ -19,24 +19,24 @@ export function computeVipOwnership(
   { desired, observed, ownedVips }: ChangesInput,
   caches: Caches,
 ): VipOwnership {
-  const wanted = caches.keyed(keyOfDesired, desired.vips);
+  const desiredBindings = caches.keyed(keyOfDesired, desired.vips);
   // A device can have one address with several prefixes.
-  const present = caches.group(keyOfObserved, caches.keyed(itself, observed.addresses));
-  const unwanted = caches.join(ifUnwanted, [present, wanted]);
-  const missing = new Set(caches.join(ifMissing, [wanted, present]).values());
-  const ownUnwanted = caches.join(ifOwn, [unwanted, caches.keyed(keyOfOwned, ownedVips)]);
-  const obsolete = [...ownUnwanted.keys()].toSorted().flatMap((key) => ownUnwanted.get(key) ?? []);
+  const observedAddresses = caches.group(keyOfObserved, caches.keyed(itself, observed.addresses));
+  const undesiredAddresses = caches.join(ifUnwanted, [observedAddresses, desiredBindings]);
+  const missing = new Set(caches.join(ifMissing, [desiredBindings, observedAddresses]).values());
+  const ownUndesired = caches.join(ifOwn, [undesiredAddresses, caches.keyed(keyOfOwned, ownedVips)]);
+  const obsolete = [...ownUndesired.keys()].toSorted().flatMap((key) => ownUndesired.get(key) ?? []);
   return {
     missing: missing.size === 0 ? [] : desired.vips.filter((binding) => missing.has(binding)),
     obsolete,
     owned: caches.memo(listOwned, desired.vips, { obsolete, ownedVips }),
-    desiredVips: caches.tally(vipOf, wanted),
+    desiredVips: caches.tally(vipOf, desiredBindings),
   };
 }
 
 type Addresses = readonly ObservedAddress[] | undefined;
 
-/** `Caches` keeps one result for each function, so each use needs a function of its own. */
+/** These two functions are equal, because `Caches` keeps one result for each function, so each use needs its own. */
 const keyOfDesired = (binding: VipBinding) => formatBinding(binding);
 const keyOfOwned = (binding: VipBinding) => formatBinding(binding);
 const itself = (address: ObservedAddress) => address;
@@ -46,6 +46,10 @@ const ifUnwanted = (present: Addresses, wanted: unknown) => (wanted === undefine
 const ifMissing = (wanted: VipBinding | undefined, present: Addresses) =>
   present === undefined ? wanted : undefined;
 
+/**
+ * Returns the binding if the address is ours. The kernel's protocol number on the address decides; if it keeps none,
+ * the ledger does.
+ */
 function ifOwn(present: Addresses, inLedger: VipBinding | undefined): VipBinding | undefined {
   const ownAddress = present?.find((address) => isOwnAddress(address, inLedger !== undefined));
   return ownAddress && (inLedger ?? { vip: ownAddress.ip, device: ownAddress.device, announce: false });

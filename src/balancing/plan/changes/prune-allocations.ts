@@ -14,11 +14,11 @@ export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches
   const { desired, observed, isComplete } = input;
   if (!isComplete) return desired.allocations;
   const markServices = caches.join(ifMarkService, [desired.services, observed.table]);
-  const kept = {
+  const keptAllocations = {
     addresses: forgetDrained(input, vips, caches),
     marks: caches.memo(keepUsedMarks, desired.allocations.marks, { services: markServices }),
   };
-  return isSameInputs(kept, desired.allocations) ? desired.allocations : kept;
+  return isSameInputs(keptAllocations, desired.allocations) ? desired.allocations : keptAllocations;
 }
 
 type Service = { readonly key: VirtualServiceKey } | undefined;
@@ -37,7 +37,10 @@ function keepUsedMarks(
   return kept.length === entries.length ? marks : Object.fromEntries(kept);
 }
 
-/** Removes deleted VirtualServices from the address records, once nothing of theirs drains on the address. */
+/**
+ * Removes deleted VirtualServices from the address records, once nothing of theirs drains on the address. A record
+ * lists the VirtualServices that use its address as `holders`.
+ */
 function forgetDrained(
   { desired, observed }: ChangesInput,
   { obsolete, desiredVips }: VipOwnership,
@@ -45,12 +48,13 @@ function forgetDrained(
 ): AddressRecords {
   const records = desired.allocations.addresses;
   const addressesByHolder = caches.index(holdersOf, keyRecords(records, caches));
-  const unserved = caches.join(unlessServed, [addressesByHolder, desired.acceptedServices.plans]);
-  if (unserved.size === 0) return records;
+  const addressesOfUnserved = caches.join(unlessServed, [addressesByHolder, desired.acceptedServices.plans]);
+  if (addressesOfUnserved.size === 0) return records;
   const rejected = new Set(
     desired.rejections.flatMap(({ object }) => (object.kind === 'VirtualService' ? objectKey(object) : [])),
   );
-  const exists = (name: string) => !unserved.has(name) || rejected.has(name);
+  // A VirtualService that is neither served nor rejected has been deleted.
+  const exists = (name: string) => !addressesOfUnserved.has(name) || rejected.has(name);
   const draining = new Set(obsolete.map(({ vip }) => vip).filter((vip) => !desiredVips.has(vip)));
   const isDraining = (vip: IpAddress, { ports }: AddressHolder) =>
     draining.has(vip) ||
@@ -58,7 +62,7 @@ function forgetDrained(
       const service = formatVirtualServiceKey({ kind: 'address', protocol, vip, port });
       return observed.table.has(service) && !desired.services.has(service);
     });
-  const edits = flatten(unserved).map((ip) => {
+  const edits = flatten(addressesOfUnserved).map((ip) => {
     const { holders: all = [] } = records[ip] ?? {};
     const holders = all.filter((holder) => exists(objectKey(holder)) || isDraining(ip as IpAddress, holder));
     return [ip, holders.length === 0 ? undefined : { ...records[ip], holders }] as const;

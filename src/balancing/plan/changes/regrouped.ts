@@ -32,8 +32,8 @@ export function findRegrouped(
 }
 
 /**
- * After a change of `portGrouping`, a server gets its clients from the old kernel service until the rules are switched.
- * Lists the entries (`formatEntry`) that such servers have in their new services.
+ * After a change of `portGrouping`, a server gets its clients from the old kernel service until the iptables rules lead
+ * them to the new one. Lists the entries (`formatEntry`) that such servers have in their new services.
  */
 export function listMovingServers(
   table: Pick<IpvsTable, 'entries'>,
@@ -76,8 +76,8 @@ function listSuccessors(
     return (
       [...markKeys, { ...span, kind: 'address' } as const]
         .flatMap((successorKey) => services.get(formatVirtualServiceKey(successorKey)) ?? [])
-        // If one of the VIPs is gone, this is no regrouping, unless `bridgeEdits` keeps the whole service through a
-        // half-written edit.
+        // If one of the VIPs is gone, the service is not merely regrouped, so it has no successor. The exception is a
+        // service that is kept as a whole while an edit of several objects has only partly arrived (`bridgeEdits`).
         .filter(({ bridged }) => hasAllVips || bridged === 'Whole')
         .flatMap((service) => serverKeys.map((name) => ({ service, server: service.realServers.get(name) })))
     );

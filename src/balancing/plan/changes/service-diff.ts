@@ -18,20 +18,23 @@ import { refusesAtWeightZero } from './exits.ts';
 import { drainOrDelete, isDeadWithConnections, type DiffContext } from './leaving-servers.ts';
 import { ipvsChange } from './order.ts';
 
-/** Adds a service that the kernel does not have. Real servers that drain are not added. */
+/**
+ * Adds a service that the kernel does not have. Real servers that drain are not added. The reason `Drift` means here
+ * and below that the desired state is unchanged, so another program has changed the kernel.
+ */
 export function addService(key: string, desired: DesiredVirtualService, context: DiffContext): void {
   const { phases, input } = context;
   const isDrift = input.previous?.services.has(key) ?? false;
   const reason: ChangeReason = isDrift ? 'Drift' : 'New';
-  const entering = [...desired.realServers.values()].filter((server) => belongsInKernel(server, desired));
+  const serversToAdd = [...desired.realServers.values()].filter((server) => belongsInKernel(server, desired));
   const config = withFallback(
     desired.config,
-    entering.some((server) => server.config.weight === 0),
+    serversToAdd.some((server) => server.config.weight === 0),
   );
   // Clients reach a node's own address at once, so a service on it is added only after its SNAT rules.
   const phase = desired.isOnNode ? phases.afterRules : phases.newServices;
   phase.push(ipvsChange({ type: 'addVirtualService', service: desired.key, config }, reason, desired.owner));
-  for (const server of entering) {
+  for (const server of serversToAdd) {
     phase.push(
       ipvsChange(
         { type: 'addRealServer', service: desired.key, realServer: server.key, config: server.config },
@@ -87,7 +90,7 @@ export function editService(
 /** Whether the kernel has exactly the desired service, so that there is nothing to add, edit or drain. */
 export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVirtualService): boolean {
   let hasQuiesced = false;
-  let expected = 0;
+  let expectedServerCount = 0;
   for (const [key, server] of desired.realServers) {
     if (!belongsInKernel(server, desired)) continue;
     const observedServer = observed.realServers.get(key);
@@ -95,9 +98,9 @@ export function isUpToDate(observed: ObservedVirtualService, desired: DesiredVir
       return false;
     if (isDeadWithConnections(server, observedServer)) return false;
     hasQuiesced ||= server.config.weight === 0;
-    expected++;
+    expectedServerCount++;
   }
-  if (observed.realServers.size !== expected) return false;
+  if (observed.realServers.size !== expectedServerCount) return false;
   return isSameVirtualServiceConfig(observed.config, withFallback(desired.config, hasQuiesced));
 }
 
@@ -178,11 +181,12 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   if (observedServer === undefined)
     reason = isDrift && previousServer.intent === server.intent && !server.fault ? 'Drift' : 'New';
   else if (isAdopted) reason = 'Adopted';
-  else if (context.previousDrain.has(formatEntry(key, serverKey))) reason = 'Restored';
+  else if (context.previousDrains.has(formatEntry(key, serverKey))) reason = 'Restored';
   else if (isDrift) reason = 'Drift';
   else if (isQuiesced) reason = 'Quiesced';
   const type = observedServer === undefined ? 'addRealServer' : 'editRealServer';
   const change = ipvsChange({ type, service, realServer: server.key, config }, reason, server.owner);
+  // A forwarding method that is new to the service needs its iptables rules first, such as SNAT for NAT servers.
   if (isQuiesced) phases.quiesced.push(change);
   else if (methods.size === 0 || methods.has(config.forwarding)) phases.realServers.push(change);
   else phases.afterRules.push(config.forwarding === 'NAT' ? { ...change, awaitsRules: true } : change);
@@ -194,8 +198,8 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
  * (`dh`), a server with weight 0 does not belong there, except during maintenance, when new clients should be refused.
  */
 function belongsInKernel(server: DesiredRealServer, { config }: DesiredVirtualService): boolean {
-  const isServed = server.config.weight > 0 || server.isInMaintenance === true;
-  return server.intent === 'Serving' && (isServed || !refusesAtWeightZero(config));
+  const mayStayInKernel = server.config.weight > 0 || server.isInMaintenance === true;
+  return server.intent === 'Serving' && (mayStayInKernel || !refusesAtWeightZero(config));
 }
 
 interface ServiceConfigInput {
@@ -236,8 +240,8 @@ function serviceReason(
   if (isFallbackOn(desiredConfig) && isSameVirtualServiceConfig(observed.config, withoutFallback)) {
     return 'FallbackWhileQuiesced';
   }
-  const before = input.previous?.services.get(key);
-  return before !== undefined && isSameVirtualServiceConfig(before.config, desired.config)
+  const previousService = input.previous?.services.get(key);
+  return previousService !== undefined && isSameVirtualServiceConfig(previousService.config, desired.config)
     ? 'Drift'
     : 'Changed';
 }

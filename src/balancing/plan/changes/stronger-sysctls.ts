@@ -9,20 +9,21 @@ const raisedByDirector: ReadonlySet<string> = new Set([expireNodestConnPath, dro
 
 /**
  * Leaves out the sysctls that the administrator has set to more than the services need, so that they are not lowered.
- * @param before the values before a director first wrote them. After a crash, they show whether a high value is the
- * administrator's, or one that the director had raised itself.
+ * @param originalValues the values before a director first wrote them. After a crash, they show whether a high value is
+ * the administrator's, or one that the director had raised itself.
  */
 export function withoutStrongerSysctls(
   profile: SysctlProfile,
   observed: SysctlProfile,
-  before: SysctlValues,
+  originalValues: SysctlValues,
 ): SysctlProfile {
-  const needed = [...profile].filter(([path, value]) => {
-    const now = observed.get(path);
-    if (now === undefined || now === value || !isStronger(path, now, value)) return true;
-    return raisedByDirector.has(path) && (before[path] ?? now) !== now;
+  const sysctlsToSet = [...profile].filter(([path, value]) => {
+    const observedValue = observed.get(path);
+    if (observedValue === undefined || observedValue === value || !isStronger(path, observedValue, value))
+      return true;
+    return raisedByDirector.has(path) && (originalValues[path] ?? observedValue) !== observedValue;
   });
-  return needed.length === profile.size ? profile : new Map(needed);
+  return sysctlsToSet.length === profile.size ? profile : new Map(sysctlsToSet);
 }
 
 /** Whether a value does all that the needed one does (ipvs-sysctl.rst, ip-sysctl.rst). */

@@ -9,24 +9,27 @@ import {
 import type { Problem } from '#base';
 import type { ObjectProblem } from '../types.ts';
 
-type Servers = Partial<RealServerResource['spec']>;
+type RealServerSettings = Partial<RealServerResource['spec']>;
 
 export function adviseOnChecks(
   service: VirtualServiceResource,
   realServers: readonly RealServerResource[],
 ): readonly ObjectProblem[] {
-  const specs: readonly Servers[] = realServers.length === 0 ? [{}] : realServers.map(({ spec }) => spec);
-  const found = specs.flatMap((spec) => {
-    const { check: healthCheck, ports: served } = findCheckAndPorts(service, spec);
+  const specs: readonly RealServerSettings[] =
+    realServers.length === 0 ? [{}] : realServers.map(({ spec }) => spec);
+  const problems = specs.flatMap((spec) => {
+    const { check: healthCheck, ports: servedPorts } = findCheckAndPorts(service, spec);
     if (healthCheck === undefined) return [];
-    const numbers = [
+    const portNumbers = [
       ...(spec.ports ?? []).map(({ port }) => port),
-      ...served.flatMap(({ port, targetPort }) => [port, targetPort]),
+      ...servedPorts.flatMap(({ port, targetPort }) => [port, targetPort]),
     ];
-    const probed = service.spec.portGrouping === 'Together' ? served.slice(0, 1) : served;
-    return adviseOnMysql(healthCheck, numbers) ?? adviseOnTls(healthCheck, served, probed) ?? [];
+    const probedPorts = service.spec.portGrouping === 'Together' ? servedPorts.slice(0, 1) : servedPorts;
+    return (
+      adviseOnMysql(healthCheck, portNumbers) ?? adviseOnTls(healthCheck, servedPorts, probedPorts) ?? []
+    );
   });
-  return [...new Map(found.map((problem) => [problem.reason, problem])).values()].map((problem) => ({
+  return [...new Map(problems.map((problem) => [problem.reason, problem])).values()].map((problem) => ({
     object: objectRefOf(service),
     path: ['spec', 'healthCheck'],
     ...problem,
@@ -36,7 +39,7 @@ export function adviseOnChecks(
 /** Returns the check of a RealServer, and the virtual ports that it serves. */
 export function findCheckAndPorts(
   service: VirtualServiceResource,
-  { healthCheck = service.spec.healthCheck, ports = [], virtualServiceRef }: Servers,
+  { healthCheck = service.spec.healthCheck, ports = [], virtualServiceRef }: RealServerSettings,
 ): { readonly check: HealthCheckSpec | undefined; readonly ports: readonly VirtualPort[] } {
   const served = service.spec.ports.filter(
     ({ name }) =>
@@ -48,8 +51,8 @@ export function findCheckAndPorts(
 
 const mysqlPort = 3306;
 
-function adviseOnMysql({ tcp, port }: HealthCheckSpec, served: readonly unknown[]): Problem | undefined {
-  if (tcp === undefined || !(port === undefined ? served : [port]).includes(mysqlPort)) return undefined;
+function adviseOnMysql({ tcp, port }: HealthCheckSpec, portNumbers: readonly unknown[]): Problem | undefined {
+  if (tcp === undefined || !(port === undefined ? portNumbers : [port]).includes(mysqlPort)) return undefined;
   const message =
     'MySQL and MariaDB count each tcp probe as a failed handshake, and block a backup director after ' +
     'max_connect_errors, so clients can fail after a failover. Make sure that the servers have skip_name_resolve.';
@@ -59,6 +62,7 @@ function adviseOnMysql({ tcp, port }: HealthCheckSpec, served: readonly unknown[
 const isTls = ({ port, name }: VirtualPort): boolean => port === 443 || port === 8443 || name === 'https';
 const isPlain = ({ port, name }: VirtualPort): boolean => port === 80 || port === 8080 || name === 'http';
 
+/** Warns of an `http` check that also probes an HTTPS port, or the reverse. */
 function adviseOnTls(
   check: HealthCheckSpec,
   served: readonly VirtualPort[],
@@ -67,13 +71,13 @@ function adviseOnTls(
   if (check.port !== undefined || (check.http ?? check.https) === undefined) return undefined;
   const [type, isCheckProtocol, isOtherProtocol] =
     check.http === undefined ? ['https', isTls, isPlain] : ['http', isPlain, isTls];
-  const other = probed.find(
+  const mismatchedPort = probed.find(
     (virtualPort) =>
       virtualPort.protocol === 'TCP' && isOtherProtocol(virtualPort) && !isCheckProtocol(virtualPort),
   );
-  if (other === undefined || !served.some(isCheckProtocol)) return undefined;
+  if (mismatchedPort === undefined || !served.some(isCheckProtocol)) return undefined;
   const message =
-    `The ${type} check also probes the servers of port ${other.port}, which get no clients unless they speak ${type}. ` +
+    `The ${type} check also probes the servers of port ${mismatchedPort.port}, which get no clients unless they speak ${type}. ` +
     `Write the port on which the servers speak ${type} into healthCheck.port.`;
   return { reason: 'HealthCheckPort', message };
 }

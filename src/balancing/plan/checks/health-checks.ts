@@ -4,9 +4,9 @@ import type { IpvsTable, ObservedVirtualService } from '#ipvs/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredRealServer, DesiredVirtualService, ServerCheck } from '../types.ts';
 
-/** A real server that is checked, and the name of its check. */
+/** A real server that has a health check, with its service. */
 export interface CheckedServer {
-  /** `formatEntry` of the two keys. */
+  /** The keys of service and server joined (`formatEntry`). It is also the id of the check. */
   readonly entry: string;
   readonly serviceKey: string;
   readonly serverKey: string;
@@ -51,15 +51,17 @@ interface CheckHistory {
 }
 
 /**
- * Returns the checks that should run. Until the first probes complete, a server in the kernel keeps its state there, so
- * a director restart or a new check neither empties the table nor readmits a failed server.
- * @param isFirst true in the first reconcile of this process: a server that is then missing from our services was
- * removed by the previous process
+ * Returns the checks that should run, each with the state in which it starts: `kept` continues a state as if probes had
+ * proved it, and `new` is an assumption until the first probe. Until the first probes complete, a server in the kernel
+ * keeps the state that its weight there shows, so a director restart or a new check neither empties the table nor
+ * readmits a failed server.
+ * @param isFirstReconcile true in the first reconcile of this process: a server that is then missing from our services
+ * was removed by the previous process
  */
 export function describeChecks(
   checked: readonly CheckedServer[],
   table: Pick<IpvsTable, 'get'>,
-  isFirst: boolean,
+  isFirstReconcile: boolean,
   { former = emptyMap, moving = new Set(), wasIsolated = false }: CheckHistory = {},
 ): readonly Check[] {
   // Checks that share a probe all begin with the state of the first. So the entries whose kernel weight says most about
@@ -73,7 +75,7 @@ export function describeChecks(
     if (!servers?.get(serverKey)?.config.weight && !moving.has(entry)) return servers ? 1 : 3;
     return wasIsolated || service.policy.panicThresholdPercent > 0 ? 2 : 0;
   };
-  return (isFirst ? checked.toSorted((a, b) => uncertainty(a) - uncertainty(b)) : checked).map(
+  return (isFirstReconcile ? checked.toSorted((a, b) => uncertainty(a) - uncertainty(b)) : checked).map(
     (checkedServer) => ({
       id: checkedServer.entry,
       probe: checkedServer.check.probe,
@@ -83,12 +85,15 @@ export function describeChecks(
         (former.size === 0 ? undefined : former.get(keyAcrossRegrouping(checkedServer, 'address'))) ??
         (moving.has(checkedServer.entry)
           ? { kind: 'kept', isUp: true }
-          : initialHealthOf(checkedServer, table.get(checkedServer.serviceKey), isFirst)),
+          : initialHealthOf(checkedServer, table.get(checkedServer.serviceKey), isFirstReconcile)),
     }),
   );
 }
 
-/** A change of `portGrouping` replaces the kernel services, and their servers begin as healthy as they were. */
+/**
+ * Returns the states in which checks start after a change of `portGrouping`. That change replaces the kernel services,
+ * and their servers begin as healthy as they were.
+ */
 export function describeFormerHealth(
   removed: readonly CheckedServer[],
   stateOf: (entry: string) => CheckState | undefined,
@@ -104,8 +109,9 @@ export function describeFormerHealth(
 }
 
 /**
- * A removed server (called with `mark`) and a new one (with `address`) get the same key if they differ only in the kind
- * of their kernel service.
+ * Returns a key by which a server finds its own former health after a change of `portGrouping`. Removed servers are
+ * keyed with `mark`, and new ones with `address`. So the two get the same key only if their kernel services are of
+ * different kinds.
  */
 function keyAcrossRegrouping({ server, service }: CheckedServer, kind: 'mark' | 'address'): string {
   return `${objectKey(server.owner)} ${server.key.rip} ${service.key.kind === kind}`;
@@ -115,11 +121,11 @@ function keyAcrossRegrouping({ server, service }: CheckedServer, kind: 'mark' | 
 function initialHealthOf(
   { serverKey, check, server, service: { policy } }: CheckedServer,
   service: ObservedVirtualService | undefined,
-  isFirst: boolean,
+  isFirstReconcile: boolean,
 ): CheckStart {
   const observed = service?.realServers.get(serverKey);
   if (observed === undefined) {
-    const wasTakenOut = isFirst && service !== undefined;
+    const wasTakenOut = isFirstReconcile && service !== undefined;
     return { kind: 'new', initialState: wasTakenOut ? 'Down' : check.initialState };
   }
   // The kernel does not show the health of a drained server. Assuming it down until the first response would move its
@@ -131,7 +137,7 @@ function initialHealthOf(
   // A server at weight 0 starts as `new`, and so returns after one good probe, unless the weight shows that it has
   // failed its check. The weight does not show that if this process was running already, if `onFailure: Remove` would
   // have deleted the server, or if a lost quorum may have set it.
-  return weight === 0 && (!isFirst || policy.hasOwnQuorum || policy.onFailure === 'Remove')
+  return weight === 0 && (!isFirstReconcile || policy.hasOwnQuorum || policy.onFailure === 'Remove')
     ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };
 }

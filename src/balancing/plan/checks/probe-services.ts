@@ -35,15 +35,15 @@ import {
 } from '../types.ts';
 
 /**
- * Probes through a virtual service. With DR and TUN, only a probe that goes to the VIP and is forwarded by
- * the kernel shows whether the server has the VIP, and whether its tunnel works. So each such server gets a
- * mark service that contains only this server, and its probes carry the mark:
+ * Probes through a virtual service. With DR and TUN, only a probe that goes to the VIP and is forwarded by the kernel
+ * shows whether the server has the VIP, and whether its tunnel works. So each such server gets a mark service that
+ * contains only this server, and its probes carry the mark. This file calls the mark with its service a route.
  *
- *      probe: DIP → VIP, with a mark ─► mark service with one real server ─DR/TUN─► real server ─► reply: VIP → DIP
+ * probe: DIP → VIP, with a mark ─► mark service with one real server ─DR/TUN─► real server ─► reply: VIP → DIP
  *
- * The source must be an address of the director (DIP). The reply comes back to it; with the VIP on both sides no
- * packet would leave this host. The source of the reply is the VIP, which is one of our own addresses. IPv4 drops such
- * packets as forged unless the uplink has `accept_local`.
+ * The source must be an address of the director (DIP). The reply comes back to it; with the VIP on both sides no packet
+ * would leave this host. The source of the reply is the VIP, which is one of our own addresses. IPv4 drops such packets
+ * as forged unless the uplink has `accept_local`.
  */
 
 const lastSources = cacheSlot<ProbeSources>(isEqualJson);
@@ -58,10 +58,10 @@ export function addProbeServices(
   facts: DirectorFacts,
   caches = new Caches(),
 ): DesiredState {
-  const probed = caches.map(ifProbedThrough, desired.services);
-  if (probed.size === 0) return desired;
+  const probedServices = caches.map(ifProbedThrough, desired.services);
+  if (probedServices.size === 0) return desired;
   const sources = caches.keep(lastSources, new ProbeSources(facts));
-  const { services, marks, uplinks, warnings } = caches.memo(routeServices, probed, {
+  const { services, marks, uplinks, warnings } = caches.memo(routeServices, probedServices, {
     sources,
     marks: desired.allocations.marks,
   });
@@ -82,10 +82,10 @@ const preferRouted = (service?: DesiredVirtualService, routed?: DesiredVirtualSe
  */
 function routeServices(
   probed: DesiredState['services'],
-  { sources, marks: known }: Pick<RouteInputs, 'sources'> & Pick<Allocations, 'marks'>,
+  { sources, marks: recordedMarks }: Pick<RouteInputs, 'sources'> & Pick<Allocations, 'marks'>,
   caches: Caches,
 ) {
-  const marks = new ProbeMarks(known);
+  const marks = new ProbeMarks(recordedMarks);
   const routed = sortByKey(probed).map(([key, service]) => {
     const serverMarks = caches
       .memo(nameRoutes, service, { sources })
@@ -200,10 +200,10 @@ function findRoute(
       endpoint: rip,
     });
   };
-  const start = sources.nearest(rip, family);
-  if (start === undefined) return warn('NoProbeSource', `has no ${family} address to send probes from`);
+  const probeSource = sources.nearest(rip, family);
+  if (probeSource === undefined) return warn('NoProbeSource', `has no ${family} address to send probes from`);
   if (mark === undefined) return warn('MarksExhausted', 'has no firewall mark left for its probes');
-  return { key: { kind: 'mark', family, mark }, source: start.source, uplink: start.uplink.name };
+  return { key: { kind: 'mark', family, mark }, source: probeSource.source, uplink: probeSource.uplink.name };
 }
 
 export function nameProbeRoute(vip: IpAddress, { key, config }: DesiredRealServer): string {
@@ -212,15 +212,15 @@ export function nameProbeRoute(vip: IpAddress, { key, config }: DesiredRealServe
 
 /** The recorded marks, and new ones for new routes. */
 export class ProbeMarks {
-  readonly #known: Readonly<Record<string, MarkAllocation>>;
+  readonly #recordedMarks: Readonly<Record<string, MarkAllocation>>;
   #allocator: MarkAllocator | undefined;
 
-  constructor(known: Readonly<Record<string, MarkAllocation>>) {
-    this.#known = known;
+  constructor(recordedMarks: Readonly<Record<string, MarkAllocation>>) {
+    this.#recordedMarks = recordedMarks;
   }
 
   get all(): Readonly<Record<string, MarkAllocation>> {
-    return this.#allocator?.marks ?? this.#known;
+    return this.#allocator?.marks ?? this.#recordedMarks;
   }
 
   /** Whether every mark was already recorded. */
@@ -230,10 +230,10 @@ export class ProbeMarks {
 
   /** Returns the mark of a route, or undefined if all marks are in use. */
   get(name: string, vip: IpAddress): number | undefined {
-    const known = this.#known[name];
+    const recordedMarks = this.#recordedMarks[name];
     // A probe has no connection to lose, so a legacy mark (version 0.1.0) is replaced at once.
-    if (known !== undefined && !isLegacyMark(known.mark)) return known.mark;
-    this.#allocator ??= new MarkAllocator(this.#known);
+    if (recordedMarks !== undefined && !isLegacyMark(recordedMarks.mark)) return recordedMarks.mark;
+    this.#allocator ??= new MarkAllocator(this.#recordedMarks);
     return this.#allocator.allocateNamed(name, vip);
   }
 }

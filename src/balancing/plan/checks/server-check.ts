@@ -3,7 +3,7 @@ import { Caches, type IpAddress } from '#base';
 import { probeSpecOf } from '#health/pure';
 import type { ObjectProblem, ServerCheck } from '../types.ts';
 
-/** A problem as a sentence about the field at `path` of its object. */
+/** Formats a problem of a health check as a sentence about the field at `path` of its object. */
 export function checkMessage(path: FieldPath, message: string): string {
   return `${formatFieldPath(path)}: ${message}.`;
 }
@@ -31,13 +31,13 @@ export function checkProblemOnHost(
 /** Warns about a check that runs but that no server can pass. A sorry server or panic mode can still serve. */
 export function warnOfCheck(
   object: ObjectRef,
-  at: FieldPath,
+  checkPath: FieldPath,
   spec: HealthCheckSpec | undefined,
 ): ObjectProblem | undefined {
-  const problem = spec && probeSpecOf(spec);
-  if (problem === undefined || problem.ok) return undefined;
-  const path = [...at, ...problem.path];
-  const message = `${checkMessage(path, problem.message)} Until then no real server passes this check.`;
+  const result = spec && probeSpecOf(spec);
+  if (result === undefined || result.ok) return undefined;
+  const path = [...checkPath, ...result.path];
+  const message = `${checkMessage(path, result.message)} Until then no real server passes this check.`;
   return { object, path, reason: 'HealthCheckInvalid', message };
 }
 
@@ -46,14 +46,14 @@ const kubeProxyRestartMs = 30_000;
 
 /**
  * Returns the check of one real server, or undefined if it has none.
- * @param at.port port that the server listens on
- * @param at.probePort port of the probe. @default that of the spec, else `port`
- * @param at.vip address of the service, for probes that go through it
- * @param at.isNode whether the target is a node, which is probed for ready pods
+ * @param target.port port that the server listens on
+ * @param target.probePort port of the probe; by default that of the spec, else `port`
+ * @param target.vip address of the service, for probes that go through it
+ * @param target.isNode whether the target is a node, which is probed for ready pods
  */
 export function serverCheck(
   spec: HealthCheckSpec,
-  at: {
+  target: {
     readonly rip: IpAddress;
     readonly port: number;
     readonly vip: IpAddress;
@@ -64,11 +64,11 @@ export function serverCheck(
 ): ServerCheck | undefined {
   const { probeSpec, policy, nodePolicy } = caches.memo(compileCheck, spec, {});
   if (probeSpec === undefined) return undefined;
-  const { rip, vip, probePort = spec.port ?? at.port, isNode = false } = at;
-  const isThrough = spec.through === 'virtualService';
+  const { rip, vip, probePort = spec.port ?? target.port, isNode = false } = target;
+  const isThroughVip = spec.through === 'virtualService';
   return {
     probe: {
-      target: { ip: isThrough ? vip : rip, port: probeSpec.type === 'icmp' ? 0 : probePort },
+      target: { ip: isThroughVip ? vip : rip, port: probeSpec.type === 'icmp' ? 0 : probePort },
       spec: probeSpec,
       intervalMs: spec.intervalSeconds * 1000,
       timeoutMs: spec.timeoutSeconds * 1000,
@@ -77,7 +77,7 @@ export function serverCheck(
     policy: isNode ? nodePolicy : policy,
     initialState: spec.initialState,
     isDamped: spec.flapDamping !== false,
-    goesThroughService: isThrough,
+    goesThroughService: isThroughVip,
   };
 }
 

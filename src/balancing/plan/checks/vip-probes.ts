@@ -13,14 +13,15 @@ import { nameProbeRoute, ProbeMarks, probeService, ProbeSources, sortByKey } fro
 import { isInterceptMark } from '#host-network/pure';
 
 /**
- * Each probe needs a mark and a service in the kernel, so their number is limited. Further servers are assessed only by
- * sampled client traffic.
+ * Each probe through a VIP needs a firewall mark and a mark service in the kernel, which leads it to one server, so
+ * their number is limited. Further servers are assessed only by sampled client traffic.
  */
 const maxProbes = 256;
 
 /**
- * Adds a probe through the VIP for each DR or TUN server that is checked at its own address. These probes only
- * report, so they are left out wherever they would need a change of the host, or could fail while clients are served.
+ * Adds a probe through the VIP for each DR or TUN server that is checked at its own address. It shows whether the
+ * server also responds on the VIP. The results are only reported and take no server out, so these probes are left out
+ * wherever they would need a change of the host, or could fail while clients are served.
  */
 export function addVipProbes(
   desired: DesiredState,
@@ -48,9 +49,9 @@ const preferDesired = (service?: DesiredVirtualService, forProbes?: DesiredVirtu
 
 function chooseProbes(
   candidates: DesiredState['services'],
-  { facts, marks: known }: { readonly facts: DirectorFacts } & Pick<Allocations, 'marks'>,
+  { facts, marks: recordedMarks }: { readonly facts: DirectorFacts } & Pick<Allocations, 'marks'>,
 ) {
-  const marks = new ProbeMarks(known);
+  const marks = new ProbeMarks(recordedMarks);
   const sources = new ProbeSources(facts);
   // A server that is a director would balance the probe again.
   const directors = new Set([...facts.ownAddresses, ...(facts.otherDirectors ?? [])]);
@@ -62,16 +63,17 @@ function chooseProbes(
     for (const [realServer, server] of service.realServers) {
       const probe = vipProbes.length < maxProbes ? probeOf(server) : undefined;
       if (probe === undefined || directors.has(server.key.rip)) continue;
-      const vip = findVip(service, probe, known);
-      const start = sources.nearest(server.key.rip, family);
-      if (vip === undefined || start === undefined) continue;
-      if (family === 'IPv4' && facts.uplinksAcceptingLocal?.includes(start.uplink.name) !== true) continue;
+      const vip = findVip(service, probe, recordedMarks);
+      const probeSource = sources.nearest(server.key.rip, family);
+      if (vip === undefined || probeSource === undefined) continue;
+      if (family === 'IPv4' && facts.uplinksAcceptingLocal?.includes(probeSource.uplink.name) !== true)
+        continue;
       const mark = marks.get(nameProbeRoute(vip, server), vip);
       if (mark === undefined) continue;
       const key = { kind: 'mark', family, mark } as const;
       const name = formatVirtualServiceKey(key);
       if (!services.has(name)) services.set(name, probeService(server, service, key));
-      const target = { ip: vip, port: probe.target.port, route: { mark, source: start.source } };
+      const target = { ip: vip, port: probe.target.port, route: { mark, source: probeSource.source } };
       vipProbes.push({ service: serviceKey, realServer, probe: { ...probe, target } });
     }
   }
@@ -84,6 +86,8 @@ function chooseProbes(
  */
 function canReceiveReplies(family: IpFamily, facts: DirectorFacts): boolean {
   if (facts.denyingChains?.includes(`${family} INPUT`) === true) return false;
+  // `TestsNew` only means that a firewall matches the state NEW. All other state rules may drop packets that conntrack
+  // does not expect.
   if (facts.stateRules?.some((rule) => rule !== 'TestsNew') === true) return false;
   return family === 'IPv6' || (facts.uplinksAcceptingLocal ?? []).length > 0;
 }
@@ -100,8 +104,9 @@ function ifCandidate(
 }
 
 /**
- * Returns the probe of a server that should also be probed through the VIP. Nodes (`members`) are left out. So are NAT
- * servers, because a probe from the director would not take the return path of clients, and would prove nothing.
+ * Returns the probe of a server that should also be probed through the VIP. Nodes (only they have `members`) are left
+ * out, and so are checks that need a TLS Secret or CA bundle. So are NAT servers, because a probe from the director
+ * would not take the return path of clients, and would prove nothing.
  */
 function probeOf({ config, check, members, intent }: DesiredRealServer): Probe | undefined {
   if (config.forwarding === 'NAT' || members !== undefined || intent !== 'Serving') return undefined;
@@ -132,7 +137,7 @@ function findVip(
   )?.vip;
 }
 
-/** Returns undefined for a check that passes without a response of the application. */
+/** Returns the protocol of a check, or undefined for a check that passes without a response of the application. */
 function protocolOf(spec: ProbeSpec): Protocol | undefined {
   switch (spec.type) {
     case 'icmp':

@@ -24,9 +24,9 @@ export interface AcceptanceScope {
 const targetScopeSize = 200;
 
 /**
- * Whether all VirtualServices must be decided together, because pools choose addresses or a limit is near, so that any
- * decision can depend on any other. A director in a cluster chooses no address: it verifies those that the controller
- * has chosen.
+ * Whether all VirtualServices must be accepted or rejected together, because pools choose addresses or a limit is near,
+ * so that any decision can depend on any other. That always holds for the controller, which alone passes `releases`. A
+ * director in a cluster chooses no address: it verifies those that the controller has chosen.
  */
 export function isDecidedAsWhole(
   { virtualServices, releases }: PlanInput,
@@ -36,15 +36,15 @@ export function isDecidedAsWhole(
   return (
     releases !== undefined ||
     (!hasCluster && pools.list.some(({ maxPerNamespace }) => maxPerNamespace !== undefined)) ||
-    caches.sum(needsChoice, virtualServices) > 0 ||
-    caches.sum(countPairs, virtualServices) > maxServices.perTenant
+    caches.sum(needsPoolAddress, virtualServices) > 0 ||
+    caches.sum(countVipPorts, virtualServices) > maxServices.perTenant
   );
 }
 
-const needsChoice = ({ spec }: VirtualServiceResource): boolean =>
+const needsPoolAddress = ({ spec }: VirtualServiceResource): boolean =>
   requestedAddresses(spec).some(({ kind }) => kind === 'pool');
 
-const countPairs = ({ spec }: VirtualServiceResource): number =>
+const countVipPorts = ({ spec }: VirtualServiceResource): number =>
   (spec.addresses?.length ?? 0) * spec.ports.length;
 
 /**
@@ -56,11 +56,12 @@ export function listCompetedAddresses(resource: VirtualServiceResource | undefin
   return isIntercepting(resource.spec) ? ['networks'] : namedAddresses(resource);
 }
 
-/** Finds the VirtualServices that are connected by addresses which they name or have on record. */
+/** Finds the VirtualServices that are tied to each other, because they name the same address or have it on record. */
 export class AddressTies {
   /** The VirtualServices that have each address on record, in the state file or in the cluster. */
   readonly #holders: ReadonlyMap<string, readonly string[]>;
   readonly #addressesByHolder: ReadonlyMap<string, readonly string[]>;
+  /** The VirtualServices that name each address in their specs. */
   readonly #claimants: ReadonlyMap<string, readonly string[]>;
   readonly #services: PlanInput['virtualServices'];
 

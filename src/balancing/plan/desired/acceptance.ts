@@ -60,7 +60,10 @@ const lastNetwork =
 const lastPoolRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
 const lastAcceptance = cacheSlot<AcceptedServices>();
 
-/** Decides again for the VirtualServices that a change touches, and places their VIPs on the host. */
+/**
+ * Decides again which of the VirtualServices that a change touches are accepted, and chooses the interfaces of their
+ * VIPs. Like every `Sliced` generator, it yields wherever the caller may let other work run.
+ */
 export function* acceptServices(
   input: PlanInput,
   rules: HostRules,
@@ -82,7 +85,7 @@ export function* acceptServices(
   const vips = caches.tally(vipsOf, plans);
   const { uplinks, knownUplinks, defaultDevices } = input.facts;
   const network = caches.keep(lastNetwork, { uplinks, knownUplinks, defaultDevices });
-  const placed = caches.map(bindingsOfVip, caches.join(useOfVip, [vips, floating]), {
+  const bindingsByVip = caches.map(bindingsOfVip, caches.join(useOfVip, [vips, floating]), {
     network,
     pools: rules.placement,
   });
@@ -90,9 +93,9 @@ export function* acceptServices(
     plans,
     vips,
     poolNames,
-    bindings: caches.memo(flatten<VipBinding>, placed, {}),
+    bindings: caches.memo(flatten<VipBinding>, bindingsByVip, {}),
     floating,
-    unannounced: [...caches.map(findUnannounced, placed, { pools: rules.placement }).values()],
+    unannounced: [...caches.map(findUnannounced, bindingsByVip, { pools: rules.placement }).values()],
     interceptions: listInterceptions({ plans, poolNames }, input, caches),
     rejections: [...caches.keep(lastPoolRejections, poolWarnings.list), ...flatten(rejections)],
     allocations,
@@ -143,7 +146,10 @@ function* decide(
   return { input, rules, isDecidedTogether, plans, poolNames, rejections, allocations, serverAddresses };
 }
 
-/** Returns the groups of VirtualServices that must be decided again, or undefined if the last decisions stand. */
+/**
+ * Returns the groups of VirtualServices that must be decided again, or undefined if the last decisions stand. The
+ * members of a group (a scope) share addresses, and different groups do not affect each other.
+ */
 function findScopes(
   { input, rules, isDecidedTogether }: Pick<Decisions, 'input' | 'rules' | 'isDecidedTogether'>,
   last: Decisions | undefined,
@@ -154,15 +160,19 @@ function findScopes(
   const isSame =
     last?.rules === rules && edits.length === 0 && isSameInputs(inputsOf(last.input), inputsOf(input));
   if (last === undefined || last.isDecidedTogether || isDecidedTogether) {
-    const skipped = last?.serverAddresses;
-    if (isSame && (skipped === undefined || isSameList(skipped, listServerAddresses(input, rules.pools))))
+    const lastServerAddresses = last?.serverAddresses;
+    if (
+      isSame &&
+      (lastServerAddresses === undefined ||
+        isSameList(lastServerAddresses, listServerAddresses(input, rules.pools)))
+    )
       return undefined;
     const names = new Set([...virtualServices.keys(), ...(last?.input.virtualServices.keys() ?? [])]);
     return [{ names, addresses: new Set([...Object.keys(allocations.addresses), ...addressRecords.keys()]) }];
   }
   if (isSame && resync.length === 0) return undefined;
   const ties = new AddressTies(input, caches);
-  const index = caches.index(mentionsOf, virtualServices);
+  const servicesByMention = caches.index(mentionsOf, virtualServices);
   const addresses = [
     ...edits.flatMap(({ oldValue }) => listCompetedAddresses(oldValue)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
@@ -176,7 +186,7 @@ function findScopes(
     ...addresses.flatMap((ip) => ties.usersOf(ip)),
     ...listChangedKeys(last.allocations.marks, allocations.marks).flatMap((key) => key.split(' ', 1)),
     ...(allocations === last.input.allocations ? [] : caches.map(findError, last.rejections).keys()),
-    ...(findAffected(last.rules, rules, () => index) ?? virtualServices.keys()),
+    ...(findAffected(last.rules, rules, () => servicesByMention) ?? virtualServices.keys()),
     ...resync,
   ]);
 }
@@ -185,9 +195,10 @@ function findScopes(
  * Whether a record differs only in that its single holder is now marked `served`. That happens after each new address
  * is bound, and needs no new decision.
  */
-function isNowServed(was: VirtualAddressSpec | undefined, is: VirtualAddressSpec | undefined): boolean {
+function isNowServed(before: VirtualAddressSpec | undefined, after: VirtualAddressSpec | undefined): boolean {
   return (
-    was?.holders.length === 1 && isEqualJson({ ...was, holders: [{ ...was.holders[0], served: true }] }, is)
+    before?.holders.length === 1 &&
+    isEqualJson({ ...before, holders: [{ ...before.holders[0], served: true }] }, after)
   );
 }
 
@@ -208,6 +219,7 @@ function inputsOf({
 const findError = (rejections: readonly Rejection[]) =>
   rejections.find(({ severity }) => severity === 'error');
 
+/** Lists the addresses and the namespace that a VirtualService depends on, so that a change of the host finds it. */
 const mentionsOf = (resource: VirtualServiceResource) => listMentions(resource, namedAddresses(resource));
 
 function pickRecords(
@@ -239,15 +251,18 @@ function replaceScope<Value>(
 ): ReadonlyMap<string, Value> {
   const edits = new Map<string, Value | undefined>(decided);
   for (const name of names) {
-    const [was, is] = [all.get(name), decided.get(name)];
-    edits.set(name, was !== undefined && is !== undefined && isEqual(was, is) ? was : is);
+    const [oldValue, newValue] = [all.get(name), decided.get(name)];
+    edits.set(
+      name,
+      oldValue !== undefined && newValue !== undefined && isEqual(oldValue, newValue) ? oldValue : newValue,
+    );
   }
   return withEdits(all, edits);
 }
 
 const vipsOf = ({ vips }: VirtualServicePlan): readonly IpAddress[] => vips;
 
-const useOfVip = (served: IpAddress | undefined) => (served === undefined ? 'Floating' : 'Served');
+const useOfVip = (servedVip: IpAddress | undefined) => (servedVip === undefined ? 'Floating' : 'Served');
 
 interface PlacementInputs {
   readonly network: Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;

@@ -77,18 +77,19 @@ export function decideAcceptance(
     const plan = planKernelServices(resource, vips, marks, rejections, pools.nodeAddresses);
     if (plan === undefined) continue;
     const name = ownerName(resource);
-    const holder = vips
+    const recordedHolder = vips
       .flatMap((vip) => (input.addressRecords?.[vip] ?? allocations.addresses[vip])?.holders ?? [])
       .find((candidate) => objectKey(candidate) === name);
-    plans.set(name, { ...plan, ...findOriginalPort(holder, resource) });
+    plans.set(name, { ...plan, ...findOriginalPort(recordedHolder, resource) });
     poolNames.set(
       name,
-      vips.map((vip) => pools.holding(vip, resource.metadata.namespace)?.name),
+      vips.map((vip) => pools.findAdmittingPool(vip, resource.metadata.namespace)?.name),
     );
   }
   const resources = [...plans.values()].map(({ resource }) => resource);
   addWarnings(listWarnings(resources, facts), rejections);
 
+  // Only the controller tracks released addresses.
   const isController = releases !== undefined;
   const records = recordAccepted(allocations.addresses, assigned, isController);
   const poolContext = { pools, uplinks: isController ? undefined : facts.uplinks };
@@ -129,13 +130,16 @@ function assignAddresses(
     releases,
     claims: input.addressClaims,
     otherAddresses: input.otherAddresses,
+    // In a cluster, only the controller, which alone passes `releases`, applies the limits of pools.
     appliesLimits: !rules.hasCluster || releases !== undefined,
     avoidsSubnetEnds: rules.hasCluster,
     realServerAddresses: () => new Set(input.serverAddresses()),
     rejections,
   });
-  const valid = candidates.flatMap((resource) => claimantOf(resource, vips.get(resource), rules, rejections));
-  const claimants = limitServices(valid, { records, hasTenants: rules.hasCluster }, rejections);
+  const validServices = candidates.flatMap((resource) =>
+    claimantOf(resource, vips.get(resource), rules, rejections),
+  );
+  const claimants = limitServices(validServices, { records, hasTenants: rules.hasCluster }, rejections);
   const rejectOtherSettings = (resource: VirtualServiceResource): ObjectProblem | undefined =>
     rejectInterceptingService(resource, rules) ??
     rejectSorryServer(
@@ -159,6 +163,7 @@ function listWarnings(
   return [...general, ...resources.map(weightsNeedCluster), ...prometheusWarnings];
 }
 
+/** Warns of VIPs that another program has already added to this host. */
 function warnOfHostAddresses(
   { resource, addresses }: AcceptedAddresses,
   additional: ReadonlySet<IpAddress>,
@@ -194,11 +199,11 @@ function claimantOf(
 ): readonly AcceptedAddresses[] {
   if (addresses === undefined) return [];
   const vips = addresses.map(({ ip }) => ip);
-  const missing = findMissingOnHost(resource, vips, rules);
-  if (missing?.isAll === false) rejections.warn(missing.problem);
+  const missingOnHost = findMissingOnHost(resource, vips, rules);
+  if (missingOnHost?.isAll === false) rejections.warn(missingOnHost.problem);
   const rejection =
     vips.map((ip) => rejectOnNode(resource, ip, rules)).find(Boolean) ??
-    (missing?.isAll ? missing.problem : undefined) ??
+    (missingOnHost?.isAll ? missingOnHost.problem : undefined) ??
     rejectSourceRanges(resource, vips) ??
     rejectManagedElsewhere(
       resource,
@@ -213,12 +218,13 @@ function claimantOf(
 }
 
 /**
- * Addresses of sorry servers and real servers, from files or as the controller resolved them. None may become a VIP.
- * Rejected ones do not count, or any tenant could block the pool of another.
+ * Lists the addresses of sorry servers and real servers, from files or as the controller resolved them. None may become
+ * a VIP. Addresses that no pool allows as servers do not count, or any tenant could block the pool of another by
+ * listing its addresses.
  */
 export function listServerAddresses(input: PlanInput, pools: Pools): readonly IpAddress[] {
   const { virtualServices, realServers, realServerSlices = emptyMap, facts } = input;
-  // From files, a RealServer also serves routes.
+  // From files, a RealServer counts even without a VirtualService, because HTTP routes can use it too.
   const isUsed = (namespace: string, name = ''): boolean =>
     !hasCluster(facts) || virtualServices.has(objectKey({ namespace, name }));
   return [

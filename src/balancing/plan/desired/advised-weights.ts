@@ -23,16 +23,16 @@ export interface AdvisedWeights {
  * @param advice by the name of the IPVS service
  */
 export function applyAdvisedWeights(
-  declared: DesiredState,
+  declaredState: DesiredState,
   advice: ReadonlyMap<string, AdvisedWeights>,
   caches = new Caches(),
 ): DesiredState {
   const services = new Map<string, DesiredVirtualService>();
   for (const [name, weights] of advice) {
-    const service = declared.services.get(name);
+    const service = declaredState.services.get(name);
     if (service !== undefined) services.set(name, caches.memo(withAdvisedWeights, service, weights));
   }
-  return { ...declared, services: withEdits(declared.services, services) };
+  return { ...declaredState, services: withEdits(declaredState.services, services) };
 }
 
 function withAdvisedWeights(

@@ -30,7 +30,10 @@ export interface RealServerSummary {
   readonly changedWeights: Readonly<Record<string, number>>;
 }
 
-/** @param server the result of `formatRealServerKey` */
+/**
+ * Whether a server of a RealServer fails its health check.
+ * @param server the result of `formatRealServerKey`
+ */
 export type IsDown = (realServer: ObjectKey, server: string) => boolean;
 
 /** `Idle` means in the kernel with a configured weight of 0. A last resort counts as `Serving`. */
@@ -127,16 +130,20 @@ function statesByOwner(
   const states = new Map<string, RealServerEndpoints>();
   for (const { realServers } of services) {
     for (const [id, { key, config, configuredWeight, intent, isSorry, refuses, owner }] of realServers) {
+      // Sorry servers and the entries by which the director refuses clients are no endpoints.
       if (isSorry || refuses) continue;
-      const name = objectKey(owner);
-      let owned = states.get(name);
-      if (owned === undefined)
-        states.set(name, (owned = { owner, endpoints: new Map(), weights: new Map() }));
-      if (config.weight > 0) owned.endpoints.set(key.rip, 'Serving');
-      else if (!owned.endpoints.has(key.rip))
-        owned.endpoints.set(key.rip, intent === 'Serving' ? 'Idle' : 'Draining');
-      const weight = Math.max(isDown(name, id) ? 0 : config.weight, owned.weights.get(key.rip)?.weight ?? 0);
-      if (config.weight > 0) owned.weights.set(key.rip, { weight, configuredWeight });
+      const realServerName = objectKey(owner);
+      let serverEndpoints = states.get(realServerName);
+      if (serverEndpoints === undefined)
+        states.set(realServerName, (serverEndpoints = { owner, endpoints: new Map(), weights: new Map() }));
+      if (config.weight > 0) serverEndpoints.endpoints.set(key.rip, 'Serving');
+      else if (!serverEndpoints.endpoints.has(key.rip))
+        serverEndpoints.endpoints.set(key.rip, intent === 'Serving' ? 'Idle' : 'Draining');
+      const weight = Math.max(
+        isDown(realServerName, id) ? 0 : config.weight,
+        serverEndpoints.weights.get(key.rip)?.weight ?? 0,
+      );
+      if (config.weight > 0) serverEndpoints.weights.set(key.rip, { weight, configuredWeight });
     }
   }
   return states;
@@ -149,7 +156,7 @@ function summarizeService(
   rejectionsOf: RejectionsOf,
 ): ServiceWithServers {
   const realServers = new Map<string, RealServerSummary>();
-  const all = new Map<IpAddress, EndpointState>();
+  const allEndpoints = new Map<IpAddress, EndpointState>();
   const allWeights = new Set<number>();
   for (const [name, { owner, endpoints, weights }] of states) {
     const changedWeights: Record<string, number> = {};
@@ -163,7 +170,8 @@ function summarizeService(
       counts: countOf(endpoints),
       changedWeights,
     });
-    for (const [ip, state] of endpoints) if (state === 'Serving' || !all.has(ip)) all.set(ip, state);
+    for (const [ip, state] of endpoints)
+      if (state === 'Serving' || !allEndpoints.has(ip)) allEndpoints.set(ip, state);
   }
   return {
     virtualService: {
@@ -171,7 +179,7 @@ function summarizeService(
       vips: plan.vips.map((ip, index) => ({ ip, pool: pools[index] })),
       ports: plan.resource.spec.ports,
       rejections: rejectionsOf(plan.owner),
-      counts: countOf(all),
+      counts: countOf(allEndpoints),
       weights: allWeights,
     },
     realServers,

@@ -37,6 +37,7 @@ export function listSharedServers(
   }));
 }
 
+/** Lists each pair of a virtual port and a NAT server that is given by its address. */
 function listAddressEntries(
   { owner, services }: VirtualServicePlan,
   desired: DesiredState,
@@ -54,7 +55,10 @@ function listAddressEntries(
   );
 }
 
-/** Files do not name the pods, but equal selectors find the same ones. */
+/**
+ * Like `listAddressEntries`, for a RealServer that selects pods. Files do not name the pods, but equal selectors find
+ * the same ones.
+ */
 function listPodEntries(
   { owner, resource, vips }: VirtualServicePlan,
   { metadata: { namespace }, spec }: RealServerResource,
@@ -85,7 +89,7 @@ function listPodEntries(
   );
 }
 
-/** The order of labels does not matter. */
+/** Formats a selector so that equal ones give the same text, whatever the order of their labels. */
 function formatSelector(selector: unknown): string {
   return (JSON.stringify(selector).match(/"[^"]*":"[^"]*"|"matchExpressions".*/g) ?? []).toSorted().join();
 }
@@ -98,26 +102,26 @@ const protocolChecks = ['http', 'https', 'grpc', 'smtp', 'dns'] as const;
  */
 export function listChecksOfSeveralPorts(desired: DesiredState): readonly Omit<Rejection, 'severity'>[] {
   const servers = groupServers(desired);
-  const warned = new Set(
+  const warnedServices = new Set(
     desired.rejections.flatMap(({ object, reason }) =>
       reason === 'HealthCheckPort' ? objectKey(object) : [],
     ),
   );
   return [...desired.acceptedServices.plans].flatMap(([name, { owner, resource }]) => {
     const specs = servers.get(name)?.map(({ spec }) => spec) ?? [{}];
-    for (const { check, ports } of warned.has(name)
+    for (const { check, ports } of warnedServices.has(name)
       ? []
       : specs.map((spec) => findCheckAndPorts(resource, spec))) {
       const type = protocolChecks.find((checkType) => check?.[checkType] !== undefined);
-      const numbers = [...new Set(ports.map(({ port }) => port))];
+      const portNumbers = [...new Set(ports.map(({ port }) => port))];
       const targets = new Set(ports.map(({ port, targetPort = port }) => targetPort));
       if (type === undefined || check?.port !== undefined || targets.size < 2) continue;
       const effect =
         resource.spec.portGrouping === 'Together'
-          ? `all of them get no clients unless port ${numbers[0]} speaks ${type}`
+          ? `all of them get no clients unless port ${portNumbers[0]} speaks ${type}`
           : `a port that does not speak ${type} gets no clients`;
       const message =
-        `The ${type} check has no port and covers the ports ${numbers.slice(0, 8).join(', ')}, so ${effect}. ` +
+        `The ${type} check has no port and covers the ports ${portNumbers.slice(0, 8).join(', ')}, so ${effect}. ` +
         'To check one port for all, write it into healthCheck.port.';
       return { object: owner, path: ['spec', 'healthCheck'], reason: 'HealthCheckPort', message };
     }
@@ -131,7 +135,10 @@ function groupServers({ accepted }: DesiredState): ReadonlyMap<string, readonly 
   );
 }
 
-/** The kernel allows either sync daemons or real servers of another IP family than their VIP's. */
+/**
+ * Warns of services with servers of another IP family than their VIP's, because the kernel allows either such servers
+ * or sync daemons.
+ */
 export function listMixedFamilies({ services }: DesiredState): readonly Omit<Rejection, 'severity'>[] {
   const owners = [...services.values()].flatMap(({ key, owner, realServers }) => {
     const family = key.kind === 'address' ? ipFamily(key.vip) : key.family;

@@ -31,34 +31,38 @@ export function listMentions(
 }
 
 /**
- * Returns the names of the VirtualServices that a change from `was` to `is` affects.
+ * Returns the names of the VirtualServices that a change of the host's facts or the pools affects.
  * @param readIndex returns the VirtualServices by their mentions
  * @returns undefined if all are affected
  */
 export function findAffected(
-  was: HostRules,
-  is: HostRules,
+  before: HostRules,
+  after: HostRules,
   readIndex: () => ReadonlyMap<Mention, readonly string[]>,
 ): readonly string[] | undefined {
-  if (was === is) return [];
-  if (was.placement !== is.placement || !isEqualJson(factsAffectingAll(was), factsAffectingAll(is)))
+  if (before === after) return [];
+  if (
+    before.placement !== after.placement ||
+    !isEqualJson(factsAffectingAll(before), factsAffectingAll(after))
+  )
     return undefined;
   const differing = <Item>(listOf: (rules: HostRules) => readonly Item[] | undefined): readonly Item[] => {
-    const { removed, added } = diffLists(listOf(was) ?? [], listOf(is) ?? []);
+    const { removed, added } = diffLists(listOf(before) ?? [], listOf(after) ?? []);
     return [...removed, ...added];
   };
   const mentions = new Set<Mention>([
     // Services on the addresses of nodes depend on the nodes and the pod network. They are few, so any change counts.
-    ...is.pools.nodeAddresses,
+    ...after.pools.nodeAddresses,
     ...differing(({ facts }) => facts.ownAddresses),
-    ...(isEqualJson(was.vrrpRole, is.vrrpRole) ? [] : is.facts.ownAddresses),
+    ...(isEqualJson(before.vrrpRole, after.vrrpRole) ? [] : after.facts.ownAddresses),
     ...differing(({ facts }) => facts.nextHops),
     ...differing(({ facts }) => facts.addressesOfOthers),
     ...differing(({ facts }) => facts.cluster?.nodeAddresses),
+    // An admission is the text `pool namespace`, for a namespace that a pool's selector admits.
     ...differing(({ admissions }) => admissions).map((admission) => `namespace ${admission.split(' ')[1]}`),
   ]);
-  for (const [name, { addresses }] of Object.entries({ ...was.nodes, ...is.nodes }))
-    if (!isEqualJson(was.nodes?.[name], is.nodes?.[name]) || addresses.some((ip) => mentions.has(ip)))
+  for (const [name, { addresses }] of Object.entries({ ...before.nodes, ...after.nodes }))
+    if (!isEqualJson(before.nodes?.[name], after.nodes?.[name]) || addresses.some((ip) => mentions.has(ip)))
       mentions.add(`node ${name}`);
   const networks = differing(({ facts }) => facts.cluster?.podCidrs.map(formatCidr)).map(parseCidr);
   if (mentions.size + networks.length === 0) return [];
@@ -98,6 +102,7 @@ function factsAffectingAll({ facts, nodePaths, policy }: HostRules): object {
   };
 }
 
+/** Returns the mentioned addresses that lie in these networks. */
 function listWithin(networks: readonly Cidr[], index: ReadonlyMap<Mention, unknown>): readonly Mention[] {
   if (networks.length === 0) return [];
   const set = ipSet(networks);

@@ -9,14 +9,19 @@ import type { DirectorFacts, PlanInput } from '../types.ts';
 /** What planning derives from the host's facts and the pools alone, without any VirtualService. */
 export interface HostRules extends Omit<RealServerRules, 'vips' | 'nodePorts' | 'caches'>, HostPools {
   readonly facts: DirectorFacts;
-  /** The result of `selectorAdmissions`. */
+  /**
+   * The text `pool namespace` for each namespace that the `namespaceSelector` of a pool admits (`selectorAdmissions`).
+   */
   readonly admissions: readonly string[];
 }
 
 interface HostPools {
   /** Addresses that another program has added to the host. They are left alone, and never assigned automatically. */
   readonly additionalAddresses: ReadonlySet<IpAddress>;
-  /** What the pools say about an address, whoever uses it. */
+  /**
+   * How the pools bind and announce an address, whichever namespace uses it. It also covers the VIPs that have left all
+   * pools but are still served.
+   */
   readonly placement: Pick<Pools, 'isManagedElsewhere' | 'isRouted' | 'isAnnouncedByL2' | 'isOpen'>;
 }
 
@@ -26,11 +31,11 @@ const lastPoolInputs = cacheSlot<PoolInputs & Pick<DirectorFacts, 'additionalAdd
 
 export function hostRulesOf(input: PlanInput, caches: Caches): HostRules {
   const { facts, addressPools, announcingPools = addressPools, namespaceLabels } = input;
-  const ofHost = caches.keep(lastPoolInputs, {
+  const hostPoolInputs = caches.keep(lastPoolInputs, {
     addressPools: announcingPools,
     additionalAddresses: facts.additionalAddresses,
   });
-  const hostPools = caches.memo(compileHostPools, ofHost, {});
+  const hostPools = caches.memo(compileHostPools, hostPoolInputs, {});
   return caches.memo(computeHostRules, facts, { addressPools, namespaceLabels, ...hostPools });
 }
 

@@ -25,6 +25,7 @@ export function keyResources(resources: Resources, caches: Caches): KeyedResourc
   };
 }
 
+/** These functions look alike, because `Caches` keeps one result for each function, so each use needs its own. */
 const keyOfService = ({ metadata }: VirtualServiceResource): string => objectKey(metadata);
 const keyOfPending = ({ metadata }: VirtualServiceResource): string => objectKey(metadata);
 const keyOfServer = ({ metadata }: RealServerResource): string => objectKey(metadata);
@@ -47,8 +48,8 @@ function numberServers(list: Servers, caches: Caches): ReadonlyMap<string, numbe
 
 function haveSameKeys(a: Servers, b: Servers): boolean {
   if (a === b || a.length !== b.length) return a === b;
-  const [was, is] = cutCommonEnds(a, b);
-  return isSameList(was.map(keyOfServer), is.map(keyOfServer));
+  const [changedInA, changedInB] = cutCommonEnds(a, b);
+  return isSameList(changedInA.map(keyOfServer), changedInB.map(keyOfServer));
 }
 
 /** Returns a function that lists the values at its first call, because most reconciles need no list. */

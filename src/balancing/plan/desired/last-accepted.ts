@@ -26,7 +26,8 @@ const lastRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
 /**
  * Replaces a rejected object with its last accepted version, so that a typo does not stop a working service. That
  * version is validated again against the current pools and facts, so a revoked permission stays revoked. A deleted
- * object does not fall back, because its deletion is intended.
+ * object does not fall back, because its deletion is intended. The generator yields wherever the caller may let other
+ * work run.
  * @param newest the plan for the objects as they are
  */
 export function* keepLastAccepted(
@@ -38,50 +39,51 @@ export function* keepLastAccepted(
   // Each round of falling back has its own caches. With shared ones, an object that stays rejected would alternate
   // between its versions, and be planned again in every reconcile.
   const slot = caches.slot(lastRounds);
-  const [known, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
+  const [lastRoundCaches, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
   slot.last = undefined;
-  const replaced = new Map<string, readonly Rejection[]>();
+  const errorsOfReplaced = new Map<string, readonly Rejection[]>();
   let current = input;
   // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
   // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
   while (rounds.length < maxRounds) {
-    const older = fallBack(current, result.rejections, replaced, caches);
-    if (older === undefined) break;
-    const roundCaches = known[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
+    const olderInput = fallBack(current, result.rejections, errorsOfReplaced, caches);
+    if (olderInput === undefined) break;
+    const roundCaches = lastRoundCaches[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
     rounds.push(roundCaches);
-    result = yield* planVersions((current = older), roundCaches);
+    result = yield* planVersions((current = olderInput), roundCaches);
   }
   slot.last = rounds;
-  if (replaced.size === 0) return result;
+  if (errorsOfReplaced.size === 0) return result;
   return {
     ...result,
-    rejections: caches.keep(lastRejections, mergeRejections(result.rejections, replaced)),
+    rejections: caches.keep(lastRejections, mergeRejections(result.rejections, errorsOfReplaced)),
   };
 }
 
 const maxRounds = 4;
 
 /**
- * Whether a version of an object is rejected. An error in one endpoint does not reject it, and a RealServer is served
- * again when its VirtualService is.
+ * Whether an error rejects this version of its object as a whole. An error in one endpoint does not. Nor does the error
+ * of a RealServer whose VirtualService is rejected, because it is served again as soon as that VirtualService is.
  */
 function rejectsVersion({ severity, reason, endpoint }: Rejection): boolean {
   return severity === 'error' && reason !== 'VirtualServiceNotAccepted' && endpoint === undefined;
 }
 
 /**
- * Puts the older versions of rejected objects into the input, and their errors into `replaced`.
- * @returns undefined if no further object has one
+ * Puts the older versions of rejected objects into the input, and the errors of their newest versions into
+ * `errorsOfReplaced`.
+ * @returns undefined if no further rejected object has an older version
  */
 function fallBack(
   input: PlanInput,
   rejections: readonly Rejection[],
-  replaced: Map<string, readonly Rejection[]>,
+  errorsOfReplaced: Map<string, readonly Rejection[]>,
   caches: Caches,
 ): PlanInput | undefined {
   const { lastAccepted, facts } = input;
   if (lastAccepted === undefined) return undefined;
-  const count = replaced.size;
+  const count = errorsOfReplaced.size;
   const restore = <Kind extends VirtualServiceResource | RealServerResource>(
     kind: Kind['kind'],
     [present, last]: readonly [ReadonlyMap<string, Kind>, ReadonlyMap<string, Kind>],
@@ -95,8 +97,8 @@ function fallBack(
       const [newest, older] = [present.get(name), last.get(name)];
       if (newest === undefined || older === undefined || older === newest) continue;
       const ref = formatObjectRef(objectRefOf(newest));
-      if (replaced.has(ref)) continue;
-      replaced.set(ref, objectErrors);
+      if (errorsOfReplaced.has(ref)) continue;
+      errorsOfReplaced.set(ref, objectErrors);
       edits.set(name, adapt(newest, older));
     }
     return withEdits(present, edits);
@@ -106,9 +108,10 @@ function fallBack(
     hasCluster(facts) ? caches.memo(withRangesOf, newest, older) : older,
   );
   const realServers = restore('RealServer', [input.realServers, lastAccepted.realServers]);
-  return replaced.size === count ? undefined : { ...input, virtualServices, realServers };
+  return errorsOfReplaced.size === count ? undefined : { ...input, virtualServices, realServers };
 }
 
+/** Source ranges that match no client. */
 const noClient = { IPv4: parseCidr('0.0.0.0/32'), IPv6: parseCidr('::/128') };
 
 /**
@@ -123,11 +126,11 @@ function withRangesOf(
   // In an intercepting service, the ranges select whose traffic is intercepted, and lock nobody out.
   if (spec.sourceRanges.length === 0 || isIntercepting(older.spec)) return older;
   const families = new Set(requestedAddresses(older.spec).map(({ family }) => family));
-  const fitting = spec.sourceRanges.filter(({ address }) => families.has(ipFamily(address)));
-  const closed = [...families].filter(
-    (family) => !fitting.some(({ address }) => ipFamily(address) === family),
+  const usableRanges = spec.sourceRanges.filter(({ address }) => families.has(ipFamily(address)));
+  const closedFamilies = [...families].filter(
+    (family) => !usableRanges.some(({ address }) => ipFamily(address) === family),
   );
-  const sourceRanges = [...fitting, ...closed.map((family) => noClient[family])];
+  const sourceRanges = [...usableRanges, ...closedFamilies.map((family) => noClient[family])];
   return isEqualJson(sourceRanges, older.spec.sourceRanges)
     ? older
     : { ...older, spec: { ...older.spec, sourceRanges } };
@@ -136,19 +139,22 @@ function withRangesOf(
 /** Adds the errors of the new versions, with a note where the old version still serves. */
 function mergeRejections(
   final: readonly Rejection[],
-  replaced: ReadonlyMap<string, readonly Rejection[]>,
+  errorsOfReplaced: ReadonlyMap<string, readonly Rejection[]>,
 ): readonly Rejection[] {
   const rejectedNow = new Set(
     final
       .filter(({ severity, endpoint }) => severity === 'error' && endpoint === undefined)
       .map(({ object }) => formatObjectRef(object)),
   );
-  const newVersionErrors = [...replaced].flatMap(([ref, rejections]) =>
+  const newVersionErrors = [...errorsOfReplaced].flatMap(([ref, rejections]) =>
     rejections.map((rejection) =>
       rejectedNow.has(ref)
         ? rejection
         : { ...rejection, message: `${rejection.message} Until then the previous version stays in effect.` },
     ),
   );
-  return [...final.filter(({ object }) => !replaced.has(formatObjectRef(object))), ...newVersionErrors];
+  return [
+    ...final.filter(({ object }) => !errorsOfReplaced.has(formatObjectRef(object))),
+    ...newVersionErrors,
+  ];
 }

@@ -45,29 +45,36 @@ const lastSysctls = cacheSlot<SysctlProfile>(isSameMap);
 const lastNodePaths = cacheSlot<NodePaths>(isEqualJson);
 const lastRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
 
-/** Plans these versions of the objects, without falling back to older ones. */
+/**
+ * Computes the desired state for exactly these versions of the objects, without falling back to older ones. It accepts
+ * VirtualServices, adds their real servers, and derives rules and sysctls. The generator yields wherever the caller may
+ * let other work run.
+ */
 export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
   const { facts, addressPools, resync = [] } = input;
   const rules = hostRulesOf(input, caches);
   const accepted = yield* acceptServices(input, rules, caches);
   const { plans, vips, floating, bindings } = accepted;
-  const { groups: wanted, unmatched } = groupRealServers(plans, input, caches);
+  const { groups: unlimitedGroups, unmatched: orphanRejections } = groupRealServers(plans, input, caches);
   const entryLimitRejections = new RejectionList();
   const hasSlices = input.realServerSlices !== undefined;
   const groups = limitServerEntries(
-    wanted,
+    unlimitedGroups,
     { hasSlices, entriesBefore: facts.entriesBefore ?? 0 },
     entryLimitRejections,
     caches,
   );
   const nodePorts = caches.tally(nodePortsOf, plans);
-  const served = yield* serveChanged({ groups, rules, hasSlices, vips, floating, nodePorts, resync }, caches);
+  const servedServices = yield* serveChanged(
+    { groups, rules, hasSlices, vips, floating, nodePorts, resync },
+    caches,
+  );
 
   const nodePaths = caches.sum(isToNodes, plans) > 0 ? rules.nodePaths : undefined;
-  const needs = caches.tally(needsOf, served);
+  const needs = caches.tally(needsOf, servedServices);
   const rulesInput = {
     needs,
-    parts: caches.map(rulesOf, served),
+    parts: caches.map(rulesOf, servedServices),
     facts,
     pools: rules.placement,
     hasNodePaths: nodePaths !== undefined,
@@ -76,17 +83,17 @@ export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredS
   const sysctls = caches.memo(computeSysctls, needs, { bindings, facts });
   const rejections = [
     ...accepted.rejections,
-    ...flatten(unmatched),
+    ...flatten(orphanRejections),
     ...entryLimitRejections.list,
-    ...flatten(caches.map(rejectionsOf, served)),
+    ...flatten(caches.map(rejectionsOf, servedServices)),
   ];
   const versions = caches.keep(lastVersions, {
     virtualServices: caches.map(resourceOf, plans),
-    realServers: caches.flatMap(realServersOf, served),
+    realServers: caches.flatMap(realServersOf, servedServices),
   });
   return {
     acceptedServices: accepted,
-    services: caches.flatMap(servicesOf, served),
+    services: caches.flatMap(servicesOf, servedServices),
     vips: bindings,
     ruleSources,
     packetRules: caches.memo(joinRuleSources, ruleSources, {}),
@@ -102,7 +109,9 @@ export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredS
 interface ServeInput extends Pick<AcceptedServices, 'vips' | 'floating'>, Pick<RealServerGroups, 'groups'> {
   readonly rules: HostRules;
   readonly hasSlices: boolean;
+  /** The keys of the kernel services on the addresses of nodes. */
   readonly nodePorts: ReadonlyMap<string, string>;
+  /** The VirtualServices to plan again although nothing has changed. */
   readonly resync: readonly string[];
 }
 
@@ -128,23 +137,26 @@ function* serveChanged(input: ServeInput, caches: Caches): Sliced<ServedByName> 
   return (slot.last = { input, served: withEdits(served, edits) }).served;
 }
 
-function listChanged(was: ServeInput, is: ServeInput, caches: Caches): ReadonlySet<string> {
-  const index = () => caches.index(mentionsOf, is.groups);
-  // The index is needed only when a VIP or node changes. In a cluster that happens all day, so it is kept up to date. A
-  // standalone host may never need it.
-  if (is.rules.hasCluster) index();
-  const affected = was.hasSlices === is.hasSlices ? findAffected(was.rules, is.rules, index) : undefined;
+/** Returns the names of the VirtualServices that must be planned again. */
+function listChanged(before: ServeInput, after: ServeInput, caches: Caches): ReadonlySet<string> {
+  const readIndex = () => caches.index(mentionsOf, after.groups);
+  // The index finds the VirtualServices that depend on an address, node or namespace. It is needed only when a VIP or
+  // node changes. In a cluster that happens all day, so it is kept up to date. A standalone host may never need it.
+  if (after.rules.hasCluster) readIndex();
+  const affected =
+    before.hasSlices === after.hasSlices ? findAffected(before.rules, after.rules, readIndex) : undefined;
   // No server may have the address of a VIP, so a VIP that comes or goes affects the services with a server there.
-  const vips = [...listEdits(was.vips, is.vips), ...listEdits(was.floating, is.floating)];
-  const nodeAddresses = was.nodePorts === is.nodePorts ? [] : is.rules.pools.nodeAddresses;
+  const vips = [...listEdits(before.vips, after.vips), ...listEdits(before.floating, after.floating)];
+  const nodeAddresses = before.nodePorts === after.nodePorts ? [] : after.rules.pools.nodeAddresses;
   return new Set([
-    ...listEdits(was.groups, is.groups).map(({ key }) => key),
-    ...[...vips.map(({ key }) => key), ...nodeAddresses].flatMap((ip) => index().get(ip) ?? []),
-    ...(affected ?? is.groups.keys()),
-    ...is.resync,
+    ...listEdits(before.groups, after.groups).map(({ key }) => key),
+    ...[...vips.map(({ key }) => key), ...nodeAddresses].flatMap((ip) => readIndex().get(ip) ?? []),
+    ...(affected ?? after.groups.keys()),
+    ...after.resync,
   ]);
 }
 
+/** Lists the addresses, nodes and namespace that a VirtualService with its servers depends on. */
 function mentionsOf({ plan, realServers, slices }: ServiceGroup): readonly string[] {
   const endpoints = slices.flatMap(({ spec }) => spec.endpoints);
   const listed = realServers.flatMap(({ spec }) => spec.addresses ?? []);
@@ -161,24 +173,24 @@ function mentionsOf({ plan, realServers, slices }: ServiceGroup): readonly strin
  * most edits of real servers change no iptables rule.
  */
 function keepEqualParts(
-  was: ServedVirtualService | undefined,
-  is: ServedVirtualService,
+  before: ServedVirtualService | undefined,
+  after: ServedVirtualService,
 ): ServedVirtualService {
-  if (was === undefined) return is;
-  const services = is.services.map((entry, index) => {
-    const old = was.services[index];
+  if (before === undefined) return after;
+  const services = after.services.map((entry, index) => {
+    const old = before.services[index];
     return old?.[0] === entry[0] && isEqualJson(withServerList(old[1]), withServerList(entry[1]))
       ? old
       : entry;
   });
   const kept = {
     services,
-    realServers: is.realServers,
-    rejections: keepIfEqual(was.rejections, is.rejections),
-    packetRules: keepIfEqual(was.packetRules, is.packetRules),
-    needs: keepIfEqual(was.needs, is.needs),
+    realServers: after.realServers,
+    rejections: keepIfEqual(before.rejections, after.rejections),
+    packetRules: keepIfEqual(before.packetRules, after.packetRules),
+    needs: keepIfEqual(before.needs, after.needs),
   };
-  return isSameInputs(was, kept) ? was : kept;
+  return isSameInputs(before, kept) ? before : kept;
 }
 
 const isToNodes = ({ resource }: VirtualServicePlan) => isDeliveredToNodes(resource.spec);

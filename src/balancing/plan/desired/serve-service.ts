@@ -16,10 +16,10 @@ import {
   type PacketRulesPart,
 } from '../host/desired-rules.ts';
 import { warnOfEmptyPorts } from '../real-servers/empty-ports.ts';
-import { enterRealServers } from '../real-servers/enter-real-servers.ts';
-import { isGenerated } from '../real-servers/generated-server.ts';
+import { addRealServers } from '../real-servers/enter-real-servers.ts';
+import { isGatewayServer } from '../real-servers/generated-server.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
-import { enterLastResorts } from '../real-servers/last-resort.ts';
+import { activateLastResorts } from '../real-servers/last-resort.ts';
 import type { ServiceGroup } from '../real-servers/group-real-servers.ts';
 import { breakLoops } from '../host/forwarding-loops.ts';
 import { warnOfSameSubnet } from '../host/own-network.ts';
@@ -28,7 +28,7 @@ import type { RealServerRules } from '../real-servers/server-maker.ts';
 import { RejectionList } from '../rejections.ts';
 import { findLocalNode } from '../real-servers/servers-on-node.ts';
 import { shareWeights } from '../real-servers/share-weights.ts';
-import { enterSorryServers } from '../real-servers/sorry-server.ts';
+import { addSorryServers } from '../real-servers/sorry-server.ts';
 import { staticSlices, staticPorts } from '../real-servers/static-slices.ts';
 import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
 import { hasTargetPort, ignoresTargetPorts, warnOfIgnoredFields } from '../services/ignored-fields.ts';
@@ -45,6 +45,7 @@ export interface ServedVirtualService {
   readonly realServers: readonly RealServerResource[];
   readonly rejections: readonly Rejection[];
   readonly packetRules: PacketRulesPart;
+  /** Which forwarding features it uses, from which the sysctls follow. */
   readonly needs: ForwardingNeeds;
 }
 
@@ -61,7 +62,8 @@ export interface ServeRules extends RealServerRules {
 export function serveVirtualService(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
   const { plan: template, realServers } = input;
   const { hasSlices, uplinks } = rules;
-  // A group that `limitServerEntries` has cut has its slices already.
+  // Without a controller, slices are built from the addresses that the RealServers list. If `limitServerEntries` has
+  // removed servers beyond the size limit, it has built them already.
   const slices =
     hasSlices || input.slices.length > 0 ? input.slices : staticSlices(realServers, template.resource.spec);
   const damper = allowsDamper(input) && { hasDamper: true as const };
@@ -73,39 +75,39 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     })),
   };
   const rejections = new RejectionList();
-  const served = enterRealServers(plan, { realServers, slices }, rules, rejections);
-  if (needsSeparatePorts(plan, served.length > 0 ? served : realServers))
+  const servedRealServers = addRealServers(plan, { realServers, slices }, rules, rejections);
+  if (needsSeparatePorts(plan, servedRealServers.length > 0 ? servedRealServers : realServers))
     return serveSeparately(input, rules);
-  for (const resource of served) {
+  for (const resource of servedRealServers) {
     const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
     if (finding !== undefined) rejections.warn(finding);
   }
-  const usesOnlyLocalPods = findLocalNode(plan, rules) !== undefined && served.some(hasPods);
+  const usesOnlyLocalPods = findLocalNode(plan, rules) !== undefined && servedRealServers.some(hasPods);
   // When a Service or Gateway moves to the address of a node, the controller turns its SNAT off. It still needs SNAT
-  // while it is served on its former VIP.
+  // while it is served on its former VIP. `isGatewayServer` recognises the RealServers of a Gateway.
   const mayBeMovingToNode =
     !usesOnlyLocalPods &&
     rules.pools.nodeAddresses.length > 0 &&
-    (isFromKubernetesService(plan) || served.some(isGenerated));
-  const hasSourceNat = usesSourceNat(plan.resource, served, mayBeMovingToNode);
+    (isFromKubernetesService(plan) || servedRealServers.some(isGatewayServer));
+  const hasSourceNat = usesSourceNat(plan.resource, servedRealServers, mayBeMovingToNode);
   const warnings = new RejectionList();
   breakLoops(plan, rules, warnings);
-  for (const { service } of plan.services) enterLastResorts(service.realServers);
+  for (const { service } of plan.services) activateLastResorts(service.realServers);
   for (const { service } of plan.services) shareWeights(service.config.scheduler, service.realServers);
   // Without a controller, the pods of a RealServer are not known.
   const knowsServers = hasSlices || !realServers.some(hasPods);
   // For a Gateway, the status of its listeners already reports that they have no route or no backend.
-  if (knowsServers && !realServers.some(isGenerated)) warnOfEmptyPorts(plan, warnings);
-  enterSorryServers(plan, rules, warnings);
+  if (knowsServers && !realServers.some(isGatewayServer)) warnOfEmptyPorts(plan, warnings);
+  addSorryServers(plan, rules, warnings);
   warnOfTunnelMtu(plan, uplinks, warnings);
   for (const warning of [
-    ...warnOfIgnoredFields(plan, served),
-    ...warnOfPanicBesideBackup(plan, served),
-    ...adviseOnChecks(plan.resource, served),
+    ...warnOfIgnoredFields(plan, servedRealServers),
+    ...warnOfPanicBesideBackup(plan, servedRealServers),
+    ...adviseOnChecks(plan.resource, servedRealServers),
   ])
     warnings.warn(warning);
   // In a cluster, the controller warns of annotations itself, because a plan is repeated only when a spec changes.
-  for (const resource of hasSlices ? [] : [plan.resource, ...served])
+  for (const resource of hasSlices ? [] : [plan.resource, ...servedRealServers])
     for (const warning of warnOfAnnotations(resource.kind, resource.metadata))
       warnings.warn({ object: objectRefOf(resource), path: ['metadata', 'annotations'], ...warning });
   if (!hasSourceNat && !usesOnlyLocalPods) {
@@ -115,37 +117,41 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   warnOfExemptions(plan, rules, warnings);
   // The controller describes all services, and a director leaves the addresses of other nodes alone.
   const { nodeName, nodes } = rules;
-  const remote = plan.services.filter(
+  const servicesOfOtherNodes = plan.services.filter(
     ({ vip, service }) => service.isOnNode && nodeName !== undefined && nodeName !== findNodeOf(vip, nodes),
   );
   const localPlan = {
     ...plan,
-    services: plan.services.filter((servicePlan) => !remote.includes(servicePlan)),
+    services: plan.services.filter((servicePlan) => !servicesOfOtherNodes.includes(servicePlan)),
   };
   const packetRules = computePacketRulesPart(localPlan, {
     uplinks,
     hasSourceNat,
-    remotePorts: remote.flatMap(({ claims }) => claims),
+    remotePorts: servicesOfOtherNodes.flatMap(({ claims }) => claims),
     podCidrs: usesOnlyLocalPods ? rules.podCidrs : undefined,
     ownAddresses: rules.ownAddresses,
   });
   const needsSourceNat =
-    (hasSourceNat || usesOnlyLocalPods) && (remote.length === 0 || localPlan.services.length > 0);
+    (hasSourceNat || usesOnlyLocalPods) &&
+    (servicesOfOtherNodes.length === 0 || localPlan.services.length > 0);
   const hasRelayedPorts = packetRules.routed.some(({ vip }) => rules.pools.isRouted(vip));
   return {
     services: localPlan.services.map(({ key, service }) => [key, service]),
-    realServers: served,
+    realServers: servedRealServers,
     rejections: [...rejections.list, ...warnings.list],
     packetRules,
     needs: computeForwardingNeeds(localPlan, { hasSourceNat: needsSourceNat, hasRelayedPorts }),
   };
 }
 
-/** The damper must not change shares that are promised: to groups, to rejected clients, and to a Gateway's backends. */
+/**
+ * Whether the damper may lower the weight of a server on which connections pile up. It must not change shares that are
+ * promised: to groups, to refused clients, and to a Gateway's backends.
+ */
 function allowsDamper({ plan, realServers }: ServiceGroup): boolean {
   const { spec } = plan.resource;
   if (spec.scheduler !== 'wrr' || spec.slowStart || spec.persistence || hasAdvisedWeights(spec)) return false;
-  return !realServers.some((rs) => rs.spec.weightOf === 'Group' || rs.spec.refuse || isGenerated(rs));
+  return !realServers.some((rs) => rs.spec.weightOf === 'Group' || rs.spec.refuse || isGatewayServer(rs));
 }
 
 /** Whether one IPVS service for all ports would send clients to the wrong port of a real server. */
@@ -162,6 +168,7 @@ function needsSeparatePorts(
   return served.some(({ spec }) => staticPorts(spec, resource.spec).some(isMapped));
 }
 
+/** Serves a VirtualService as with `portGrouping: Separate`, and warns if that differs from what it asks for. */
 function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
   const { resource, vips, owner, services } = input.plan;
   const plan = planSeparateServices(

@@ -1,5 +1,5 @@
 import { Caches, cacheSlot, emptyMap, isEqualJson, listEdits, objectKey, withEdits } from '#base';
-import { detectIsolation, type CheckState, type ServiceView } from '#health/pure';
+import { detectIsolation, type CheckState, type ServiceProbeCounts } from '#health/pure';
 import { needsHealth } from '../checks/health-policy.ts';
 import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
 import { evaluateService } from './evaluate-service.ts';
@@ -15,7 +15,9 @@ export const noHealthMemory: HealthMemory = {
 export interface HealthInput {
   /** The desired state as the objects describe it. */
   readonly desired: DesiredState;
+  /** The results of the health checks, and the weights in the kernel. */
   readonly view: HealthView;
+  /** The health of the services after the last call. */
   readonly memory: HealthMemory;
   /** The services with a check state that has changed since the last call with these caches. @default all */
   readonly changed?: ReadonlySet<string> | undefined;
@@ -50,18 +52,20 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
   const isIsolated = isolation !== undefined;
   const hasIsolationChanged = isolation !== memory.isolation;
   const isolatedUntilMs = isIsolated ? undefined : hasIsolationChanged ? nowMs : memory.isolatedUntilMs;
-  const timed = caches.map(wakeOf, memory.services);
+  const wakeTimes = caches.map(wakeOf, memory.services);
   const keys = new Set([
     ...caches.join(ifEdited, [desired.services, memory.services]).keys(),
     ...((hasIsolationChanged ? undefined : changed) ?? memory.services.keys()),
-    ...[...timed].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
+    ...[...wakeTimes].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
   ]);
   const edits = new Map<string, ServiceHealth | undefined>();
-  const gone = [...keys].map((key) => (desired.services.has(key) ? undefined : memory.services.get(key)));
-  // If a change of `portGrouping` replaces a service whose nodes already had clients, its successor needs no start
-  // delay.
+  const removedServices = [...keys].map((key) =>
+    desired.services.has(key) ? undefined : memory.services.get(key),
+  );
+  // The nodes of a new service (`deliverTo: Node`) get no clients until kube-proxy has its rules. If a change of
+  // `portGrouping` replaces a service whose nodes already had clients, its successor needs no such start delay.
   const regroupedKeys = new Set(
-    gone.flatMap((health) =>
+    removedServices.flatMap((health) =>
       health && hasStartedNodes(health) ? keyAcrossRegrouping(health.base, true) : [],
     ),
   );
@@ -91,10 +95,17 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
 const hasStartedNodes = ({ base, startsAtMs }: ServiceHealth) =>
   base.policy.startDelayMs && startsAtMs === undefined;
 
-/** A removed service and a new one get the same key if they have the same owner and another `portGrouping`. */
+/**
+ * A removed service and a new one get the same key if they have the same owner, and only one of them is a mark service,
+ * as after a change of `portGrouping`.
+ */
 const keyAcrossRegrouping = ({ owner, key }: DesiredVirtualService, isRemoved: boolean) =>
   `${objectKey(owner)} ${(key.kind === 'mark') === isRemoved}`;
 
+/**
+ * Selects the services that have changed since their health was evaluated. `base` is the service from which it was
+ * evaluated, and `effective` is the result.
+ */
 function ifEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
   return (health === undefined ? service && needsHealth(service) : health.base !== service) || undefined;
 }
@@ -136,7 +147,7 @@ function countFailing(
   { desired, view, memory, changed }: HealthInput,
   caches: Caches,
 ): {
-  readonly services: readonly ServiceView[];
+  readonly services: readonly ServiceProbeCounts[];
   readonly failingHosts: number;
 } {
   const slot = caches.slot(lastCounts);
@@ -156,13 +167,13 @@ function countFailing(
 }
 
 /** Adds up the ports of each VirtualService. They fail together, so they are not independent signs of isolation. */
-function joinPorts(counts: Iterable<FailureCounts>): readonly ServiceView[] {
+function joinPorts(counts: Iterable<FailureCounts>): readonly ServiceProbeCounts[] {
   return Array.from(Map.groupBy(counts, ({ owner }) => owner).values(), (ports) =>
     ports.reduce((a, b) => ({ ...a, serving: a.serving + b.serving, failing: a.failing + b.failing })),
   );
 }
 
-interface FailureCounts extends ServiceView {
+interface FailureCounts extends ServiceProbeCounts {
   readonly owner: string;
   /** The addresses of the failing servers. */
   readonly hosts: readonly string[];
@@ -178,6 +189,8 @@ function countServiceFailures(
   let serving = 0;
   const hosts: string[] = [];
   for (const [serverKey, { entry, isUp, isCutOff, checkState: last }] of servers) {
+    // A server that has fallen silent during the present isolation (`isCutOff`) still counts after it is marked down. A
+    // service that routes its traffic past failed servers (`hasBypass`) never counts.
     if (!(isUp || isCutOff) || last === undefined || service.policy.hasBypass) continue;
     const checkState = view.stateOf(entry);
     const server = service.realServers.get(serverKey);

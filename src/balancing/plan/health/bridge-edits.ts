@@ -13,7 +13,7 @@ import {
 import { cacheSlot, emptyMap, listEdits, objectKey, withEdits, type Caches, type Reason } from '#base';
 import { doPortsOverlap } from '../addresses/claims.ts';
 import { namedAddresses } from '../addresses/served-addresses.ts';
-import { isGenerated } from '../real-servers/generated-server.ts';
+import { isGatewayServer } from '../real-servers/generated-server.ts';
 import { serviceOfSlice } from '../real-servers/group-real-servers.ts';
 import { joinPorts } from '../real-servers/port-join.ts';
 import type {
@@ -30,6 +30,7 @@ import { isSettling } from './settling.ts';
 export const maxEditMs = 5000;
 
 export interface BridgeInput {
+  /** The desired state as the objects describe it. */
   readonly declared: DesiredState;
   /** The objects from which `declared` was planned. */
   readonly objects: KeyedResources;
@@ -39,7 +40,7 @@ export interface BridgeInput {
   readonly nowMs: number;
 }
 
-/** A service as it was before the change, with the servers that it has lost. */
+/** What keeps old servers serving through a change: the service as it was before, with the servers that it has lost. */
 interface Bridge {
   readonly service: DesiredVirtualService;
   readonly plan: VirtualServicePlan;
@@ -84,16 +85,22 @@ export function bridgeEdits(input: BridgeInput, caches: Caches): DesiredState {
   return services.size === 0 ? declared : { ...declared, services: withEdits(declared.services, services) };
 }
 
+/** Returns the bridges that have not expired, and a possible one for each service that has just changed. */
 function listCandidates(last: BridgeMemory, { declared, nowMs }: BridgeInput): ReadonlyMap<string, Bridge> {
   const bridges = new Map([...last.bridges].filter(([, { untilMs }]) => nowMs < untilMs));
   for (const { key, oldValue } of listEdits(last.declared.services, declared.services)) {
     const plan = oldValue && last.declared.acceptedServices.plans.get(objectKey(oldValue.owner));
     if (oldValue === undefined || plan === undefined || oldValue.isForProbes) continue;
-    const begun = bridges.get(key);
-    const realServers = begun
-      ? new Map([...begun.service.realServers, ...oldValue.realServers])
+    const existingBridge = bridges.get(key);
+    const realServers = existingBridge
+      ? new Map([...existingBridge.service.realServers, ...oldValue.realServers])
       : oldValue.realServers;
-    bridges.set(key, { plan, untilMs: nowMs + maxEditMs, ...begun, service: { ...oldValue, realServers } });
+    bridges.set(key, {
+      plan,
+      untilMs: nowMs + maxEditMs,
+      ...existingBridge,
+      service: { ...oldValue, realServers },
+    });
   }
   return bridges;
 }
@@ -106,13 +113,14 @@ function listKeptServers(
   const { declared, objects, health } = context;
   const current = declared.services.get(key);
   if (current !== undefined && current.owner.namespace !== service.owner.namespace) return [];
-  const lost = [...service.realServers].filter(
+  const lostServers = [...service.realServers].filter(
     ([name, { owner }]) =>
       current === undefined || (owner.kind === 'RealServer' && !current.realServers.has(name)),
   );
-  if (lost.length === 0) return [];
+  if (lostServers.length === 0) return [];
+  // Old servers also stay while the new ones await their first probe or their start delay.
   const isAwaiting = current !== undefined && isSettling(current, health?.services.get(key)?.servers);
-  return [...Map.groupBy(lost, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
+  return [...Map.groupBy(lostServers, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
     return isAwaiting || isUnderWay(realServer, plan, current, context)
       ? servers.filter(([, server]) => !isTakenOut(server, realServer, context))
@@ -138,13 +146,15 @@ function isUnderWay(
     return (
       [...current.realServers.values()].every(({ isSorry }) => isSorry) || awaitsEndpoints(name, context)
     );
-  const target = realServer && virtualServiceKeyOf(realServer);
-  if (realServer !== undefined && target === name)
+  const currentServiceName = realServer && virtualServiceKeyOf(realServer);
+  if (realServer !== undefined && currentServiceName === name)
     return (
       hasMismatchedPorts(realServer, context) ||
       (lacksEndpoints(realServer, context) && hasSuccessor(plan, context))
     );
-  const hasMovedAhead = target !== undefined && !context.objects.virtualServices.has(target);
+  // The RealServer now names a VirtualService that has not arrived yet.
+  const hasMovedAhead =
+    currentServiceName !== undefined && !context.objects.virtualServices.has(currentServiceName);
   return hasMovedAhead || hasSuccessor(plan, context) || awaitsEndpoints(name, context);
 }
 
@@ -159,7 +169,7 @@ const portReasons: ReadonlySet<Reason> = new Set([
 function hasMismatchedPorts(realServer: RealServerResource, context: Context): boolean {
   const { rejections, acceptedServices } = context.declared;
   const name = objectKey(realServer.metadata);
-  if (!isGenerated(realServer))
+  if (!isGatewayServer(realServer))
     return rejections.some(
       ({ object, reason }) =>
         portReasons.has(reason) && object.kind === 'RealServer' && objectKey(object) === name,
@@ -208,8 +218,11 @@ function awaitsEndpoints(virtualService: string, context: Context): boolean {
 }
 
 function lacksEndpoints(realServer: RealServerResource, context: Context): boolean {
-  const isResolved = context.objects.realServerSlices !== undefined && realServer.spec.refuse === undefined;
-  return isResolved && listSlices(realServer, context).every(({ spec }) => spec.endpoints.length === 0);
+  const isResolvedByController =
+    context.objects.realServerSlices !== undefined && realServer.spec.refuse === undefined;
+  return (
+    isResolvedByController && listSlices(realServer, context).every(({ spec }) => spec.endpoints.length === 0)
+  );
 }
 
 /** Whether a server was taken out on purpose, by weight 0 or a drain. That does not wait for the rest of a change. */

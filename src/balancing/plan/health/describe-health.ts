@@ -20,8 +20,8 @@ export interface FailingServer {
   /** The check and its result, such as `GET /healthz: 404, expected 200-399`. */
   readonly cause: string | undefined;
   /**
-   * Whether the server is a pod of the tenant, who may then see `cause`. For any other address, that would let a tenant
-   * explore the network.
+   * Whether the server is a pod in the namespace of the service, whose users may then see `cause`. For any other
+   * address, that would let a tenant explore the network.
    */
   readonly isOwnPod: boolean;
   /** Since when it fails, on the clock of the check states. */
@@ -44,7 +44,10 @@ export interface DegradedService {
   /** `VirtualService namespace/name` */
   readonly object: string;
   readonly fault: ServiceFault;
-  /** Why the first failing pod of the tenant fails, such as `10.1.0.5:80 fails GET /: 404, expected 200-399`. */
+  /**
+   * Why the first failing pod of the service's namespace fails, such as `10.1.0.5:80 fails GET /: 404, expected
+   * 200-399`.
+   */
   readonly cause?: string;
   readonly up: number;
   readonly total: number;
@@ -66,6 +69,7 @@ export interface HealthSummary {
   readonly checked: number;
 }
 
+/** Summarises the failing servers and services for the status. `base` is a service as its objects describe it. */
 export function describeHealth({ services }: HealthMemory): HealthSummary {
   const failing: FailingServer[] = [];
   const degraded: DegradedService[] = [];
@@ -74,19 +78,20 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
   for (const [service, health] of services) {
     const examples: string[] = [];
     for (const [key, server] of health.base.realServers) {
-      const known = health.servers.get(key);
-      if (server.check === undefined || known === undefined) continue;
+      const serverHealth = health.servers.get(key);
+      if (server.check === undefined || serverHealth === undefined) continue;
       checked++;
       // The failure of a server that drains or has weight 0 does not matter.
       if (server.config.weight === 0) continue;
       const object = formatObjectRef(server.owner);
-      const isAsExpected = known.isUp || health.standbys.has(key);
+      // A standby is alive but declines clients, as a database replica does, which is no failure.
+      const isAsExpected = serverHealth.isUp || health.standbys.has(key);
       if (server.owner.kind === 'RealServer') noteAddress(addresses, object, server.key.rip, isAsExpected);
       if (isAsExpected) continue;
-      const cause = describeFailure(server, known);
+      const cause = describeFailure(server, serverHealth);
       const isOwnPod = server.checksOwnPod === true && server.owner.namespace === health.base.owner.namespace;
       if (isOwnPod && cause !== undefined) examples.push(`${key} fails ${cause}`);
-      failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(known) });
+      failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(serverHealth) });
     }
     const fault = faultOf(health);
     if (fault === undefined) continue;
@@ -144,6 +149,7 @@ function reasonOf({
   heldUntilMs,
   flaps,
 }: ServerHealth): Pick<FailingServer, 'reason' | 'sinceMs'> {
+  // `fallsMs` has the times of the server's recent failures. `heldUntilMs` is set while flap damping keeps it out.
   const sinceMs = flaps.fallsMs.at(-1) ?? checkState?.sinceMs ?? 0;
   if (heldUntilMs !== undefined) return { reason: 'Flapping', sinceMs };
   return { reason: checkState?.reason ?? 'NotAskedYet', sinceMs };
@@ -153,6 +159,7 @@ function faultOf(health: ServiceHealth): ServiceFault | undefined {
   const { up, total } = health.counts;
   if (health.isPanicking) return 'HealthIgnored';
   if (health.isSorryServing) return 'SorryServer';
+  // `isAllSilent` means that servers count as up only because the director is isolated, and none replies.
   if ((total > 0 && up === 0) || health.isAllSilent) return 'NoneUp';
   if (total > 0 && !health.isQuorumMet) return 'QuorumLost';
   return up < total ? 'Degraded' : undefined;

@@ -10,7 +10,7 @@ import {
   rampWeight,
 } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
-import { enterLastResorts } from '../real-servers/last-resort.ts';
+import { activateLastResorts } from '../real-servers/last-resort.ts';
 import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
 import { findGrace, findPassingSince, isUnresponsive, type GraceInput } from './isolation-grace.ts';
@@ -25,11 +25,13 @@ export interface ServiceHealthInput extends GraceInput {
 
 /**
  * Applies the check states to one service, in this order:
- * 1. Each server gets its own check state, unless isolation explains its silence, or it flaps and is not needed.
+ * 1. Each server gets its own check state, with two exceptions. A server that does not reply stays up for a grace
+ * period (`graceUntilMs`) if the director is isolated. A server that flaps is held down (`heldUntilMs`) unless it is
+ * needed.
  * 2. If too few servers are up, all count as up (panic threshold).
  * 3. The quorum decides between the servers and the sorry server.
  * 4. Slow start reduces the weight of servers that have just recovered.
- * 5. If no server takes clients, last resorts do.
+ * 5. If no server takes clients, last resorts do, such as terminating pods that are still ready.
  */
 export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const { service, before, nowMs } = input;
@@ -40,21 +42,21 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     servers.set(key, evaluateServer(key, server, input, passingSinceMs));
   releaseFlappingIfNeeded(servers, input);
   const members = listMembers(service, servers);
-  const up = members.filter(({ isUp }) => isUp).length;
-  const standbys = findStandbys(members, servers, up >= (policy.expectedUp ?? Infinity));
-  const passing = members.filter(
+  const upCount = members.filter(({ isUp }) => isUp).length;
+  const standbys = findStandbys(members, servers, upCount >= (policy.expectedUp ?? Infinity));
+  const passingCount = members.filter(
     (member) => member.isUp && servers.get(member.key)?.graceUntilMs === undefined,
   ).length;
-  const isBelowThreshold = isPanicking(policy.panicThresholdPercent, passing, members.length);
-  const counted = isBelowThreshold ? members.map((member) => ({ ...member, isUp: true })) : members;
-  const startsAtMs = awaitNewServers(servers, counted, input);
+  const isBelowThreshold = isPanicking(policy.panicThresholdPercent, passingCount, members.length);
+  const membersAfterPanic = isBelowThreshold ? members.map((member) => ({ ...member, isUp: true })) : members;
+  const startsAtMs = awaitNewServers(servers, membersAfterPanic, input);
   const isAwaiting = isSettling(service, servers);
   // While new servers await their first probe, the service neither enters panic mode nor loses its quorum.
-  const heldState = isAwaiting && up > 0 ? before : undefined;
-  const panics = heldState?.isPanicking !== false && isBelowThreshold;
+  const stateToKeep = isAwaiting && upCount > 0 ? before : undefined;
+  const panics = stateToKeep?.isPanicking !== false && isBelowThreshold;
   const isQuorate =
-    heldState?.isQuorumMet === true ||
-    isQuorumMet(policy.quorum, panics ? counted : members, before?.isQuorumMet);
+    stateToKeep?.isQuorumMet === true ||
+    isQuorumMet(policy.quorum, panics ? membersAfterPanic : members, before?.isQuorumMet);
   const isSorryServing =
     !isQuorate &&
     [...service.realServers].some(
@@ -63,16 +65,17 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const hasStarted = (key: string): boolean =>
     startsAtMs === undefined || !isNode(service.realServers.get(key));
   const isUp = (key: string): boolean => hasStarted(key) && (panics || (servers.get(key)?.isUp ?? true));
-  // A VRRP backup sends no client to a sorry server elsewhere, because the master has chosen this host's server for it.
+  // If this host is a VRRP backup and a server too, it gets only the clients that the master has chosen its server for
+  // (`servesPeers` is `Only`). It must not pass them on to a sorry server elsewhere.
   const servesMaster = members.some(
     ({ key }) => service.realServers.get(key)?.servesPeers === 'Only' && isUp(key),
   );
-  const times: number[] = [];
+  const wakeTimes: number[] = [];
   const effectiveServers = new Map<string, DesiredRealServer>();
   for (const [key, server] of withSharedWeights(service, isUp)) {
     const health = servers.get(key);
     for (const atMs of [health?.heldUntilMs, health?.graceUntilMs, health?.usableAtMs])
-      if (atMs !== undefined && atMs !== Infinity) times.push(atMs);
+      if (atMs !== undefined && atMs !== Infinity) wakeTimes.push(atMs);
     const { effective, nextStepAtMs } = effectiveServerOf({
       server: isUp(key) ? withScriptWeight(server, health?.checkState?.weight) : withFault(server, health),
       service,
@@ -82,11 +85,11 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
       health,
       nowMs,
     });
-    if (nextStepAtMs !== undefined) times.push(nextStepAtMs);
+    if (nextStepAtMs !== undefined) wakeTimes.push(nextStepAtMs);
     effectiveServers.set(key, effective);
   }
   if (
-    enterLastResorts(effectiveServers, (key) => hasStarted(key) && servers.get(key)?.isUp !== false) &&
+    activateLastResorts(effectiveServers, (key) => hasStarted(key) && servers.get(key)?.isUp !== false) &&
     hasGroups(effectiveServers)
   )
     shareWeights(service.config.scheduler, effectiveServers);
@@ -98,20 +101,21 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     base: service,
     effective: withServers(service, effectiveServers, before?.effective),
     servers,
-    counts: { up, total: members.length - standbys.size },
+    counts: { up: upCount, total: members.length - standbys.size },
     standbys,
-    isAllSilent: up > 0 && passing === 0,
+    isAllSilent: upCount > 0 && passingCount === 0,
     isQuorumMet: isQuorate,
     isPanicking: panics,
     isSorryServing,
     startsAtMs,
     isSettling: isAwaiting,
-    wakeAtMs: times.length === 0 ? undefined : Math.min(...times),
+    wakeAtMs: wakeTimes.length === 0 ? undefined : Math.min(...wakeTimes),
   };
 }
 
 /**
- * Sets `usableAtMs` of the new servers.
+ * Notes in each new server by when it takes clients at the latest (`usableAtMs`). Nodes (`deliverTo: Node`) first wait
+ * until kube-proxy has its rules for a new service.
  * @returns when the nodes of a new service start to get clients, or undefined if they do now (`findNodeStartTime`)
  */
 function awaitNewServers(
@@ -127,8 +131,8 @@ function awaitNewServers(
     .map((node) => ({ ...node, isInUse: isRegrouped || (view.weightOf(key, node.key) ?? 0) > 0 }));
   const startsAtMs = findNodeStartTime(service, before, nodes, nowMs);
   for (const [name, health] of servers) {
-    const delay = isNode(service.realServers.get(name)) ? startsAtMs : undefined;
-    const usableAtMs = findUsableAt(health.checkState, delay, nowMs);
+    const nodeStartMs = isNode(service.realServers.get(name)) ? startsAtMs : undefined;
+    const usableAtMs = findUsableAt(health.checkState, nodeStartMs, nowMs);
     if (usableAtMs !== undefined) servers.set(name, { ...health, usableAtMs });
   }
   return startsAtMs;
@@ -167,11 +171,11 @@ function releaseFlappingIfNeeded(
   const members = listMembers(service, servers);
   if (members.some(({ isUp }) => isUp) && isQuorumMet(service.policy.quorum, members, before?.isQuorumMet))
     return;
-  for (const [key, held] of servers) {
-    if (held.heldUntilMs === undefined) continue;
+  for (const [key, health] of servers) {
+    if (health.heldUntilMs === undefined) continue;
     servers.set(key, {
-      ...held,
-      flaps: endHold(held.flaps),
+      ...health,
+      flaps: endHold(health.flaps),
       isUp: true,
       heldUntilMs: undefined,
       upSinceMs: nowMs,
@@ -223,13 +227,14 @@ const maxKernelWeight = 65_535;
  * The weight from a check script replaces the configured one. Any scaling of that weight, such as to the buckets of
  * `sh`, is applied to the new one too.
  */
-function withScriptWeight(server: DesiredRealServer, wanted: number | undefined): DesiredRealServer {
-  if (wanted === undefined || !isQuorumMember(server)) return server;
-  const scaled = Math.round((server.config.weight * wanted) / server.configuredWeight);
-  const weight = wanted === 0 ? 0 : Math.min(Math.max(scaled, 1), maxKernelWeight);
+function withScriptWeight(server: DesiredRealServer, scriptWeight: number | undefined): DesiredRealServer {
+  if (scriptWeight === undefined || !isQuorumMember(server)) return server;
+  const scaled = Math.round((server.config.weight * scriptWeight) / server.configuredWeight);
+  const weight = scriptWeight === 0 ? 0 : Math.min(Math.max(scaled, 1), maxKernelWeight);
   return { ...server, config: { ...server.config, weight } };
 }
 
+/** Computes the health of one server from its check state, the isolation of the director and flap damping. */
 function evaluateServer(
   serverKey: string,
   server: DesiredRealServer,
@@ -240,33 +245,34 @@ function evaluateServer(
   const { check } = server;
   // A server counts as new when its check restarts, so a node that has pods again carries no earlier failures.
   const isNew = before?.base.realServers.get(serverKey)?.check === undefined && server.check !== undefined;
-  const known = isNew ? undefined : before?.servers.get(serverKey);
+  const lastHealth = isNew ? undefined : before?.servers.get(serverKey);
   const entry = formatEntry(key, serverKey);
   const checkState = server.check === undefined ? undefined : view.stateOf(entry);
   const isPassing = checkState?.isUp ?? true;
   // After a restart of an isolated director, a silent server stays in the services whose weights still use it.
   const wasInUse = view.wasIsolated === true && (view.weightOf(key, serverKey) ?? 0) > 0;
-  const flaps = known?.flaps ?? newFlapHistory(isPassing || wasInUse);
+  const flaps = lastHealth?.flaps ?? newFlapHistory(isPassing || wasInUse);
   const isSilent =
     check !== undefined &&
     checkState?.isUp === false &&
     service.policy.hasBypass !== true &&
     isUnresponsive(check, checkState);
+  // A server that falls silent during an isolation keeps counting as a sign of that isolation after it is marked down.
   const isCutOff =
     isSilent &&
-    (view.wasIsolated === true || (isolation !== undefined && (flaps.isUp || known?.isCutOff === true)));
+    (view.wasIsolated === true || (isolation !== undefined && (flaps.isUp || lastHealth?.isCutOff === true)));
   const graceUntilMs =
     isSilent && flaps.isUp
       ? findGrace(check, Math.max(checkState.sinceMs, passingSinceMs), input)
       : undefined;
   const { history, isUp, heldUntilMs } = dampCheckState(
-    // Without earlier failures, a server that passes is never held.
+    // With `flapDamping: false`, a server that passes gets an empty history of failures, so it is never held down.
     isPassing && server.check?.isDamped === false ? newFlapHistory(flaps.isUp) : flaps,
     isPassing || graceUntilMs !== undefined,
     nowMs,
   );
-  const hasRisen = isUp && known?.isUp === false;
-  const upSinceMs = hasRisen ? nowMs : (known?.upSinceMs ?? firstUpSinceMs(serverKey, server, input));
+  const hasRisen = isUp && lastHealth?.isUp === false;
+  const upSinceMs = hasRisen ? nowMs : (lastHealth?.upSinceMs ?? firstUpSinceMs(serverKey, server, input));
   return { entry, checkState, flaps: history, isUp, isCutOff, heldUntilMs, graceUntilMs, upSinceMs };
 }
 
@@ -301,7 +307,8 @@ interface EffectiveServerInput {
 
 /**
  * Returns a server as the kernel should have it, with the weight and intent that follow from its health, and the time
- * of the next step of its slow start.
+ * of the next step of its slow start. The intent says why a server has weight 0, and so what happens to its
+ * connections: `Standby`, `LastResort` and `Failed` let them drain, and `ForceRemoved` cuts them.
  */
 function effectiveServerOf(input: EffectiveServerInput): {
   readonly effective: DesiredRealServer;
@@ -309,16 +316,16 @@ function effectiveServerOf(input: EffectiveServerInput): {
 } {
   const { server, service, isUp, isSorryServing, health, nowMs } = input;
   const { slowStartMs, onFailure } = service.policy;
-  const withoutRamp = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
+  const withoutSlowStart = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
   const quiesce = (intent: Intent) =>
-    withoutRamp({ ...server, config: { ...server.config, weight: 0 }, intent });
-  const removes = onFailure === 'Remove';
+    withoutSlowStart({ ...server, config: { ...server.config, weight: 0 }, intent });
+  const removesOnFailure = onFailure === 'Remove';
   const { intent } = server;
   if (server.isSorry && isSorryServing && health?.isUp === true)
-    return withoutRamp(server.config.weight > 0 ? { ...server, intent: 'Serving' } : server);
+    return withoutSlowStart(server.config.weight > 0 ? { ...server, intent: 'Serving' } : server);
   if (server.isSorry)
     return quiesce(
-      removes && intent !== 'Unready'
+      removesOnFailure && intent !== 'Unready'
         ? 'ForceRemoved'
         : intent === 'Serving' || intent === 'Drained'
           ? 'Standby'
@@ -329,13 +336,14 @@ function effectiveServerOf(input: EffectiveServerInput): {
     // its start. It has not failed, so they must not be cut.
     const isUnknown = health?.checkState?.isProven === false;
     if (isUnknown && input.isBehindSorry) return quiesce(intent);
-    if (removes && health?.isUp === false && !isUnknown) return quiesce('ForceRemoved');
+    if (removesOnFailure && health?.isUp === false && !isUnknown) return quiesce('ForceRemoved');
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
-  if (!isUp && intent === 'Unready' && health?.isUp === false) return quiesce(removes ? 'Standby' : 'Failed');
-  if (server.config.weight === 0) return withoutRamp(server);
+  if (!isUp && intent === 'Unready' && health?.isUp === false)
+    return quiesce(removesOnFailure ? 'Standby' : 'Failed');
+  if (server.config.weight === 0) return withoutSlowStart(server);
   if (isSorryServing && !server.servesPeers) return quiesce(intent);
-  if (slowStartMs === undefined) return withoutRamp(server);
+  if (slowStartMs === undefined) return withoutSlowStart(server);
   const { weight, nextStepAtMs } = rampWeight(
     server.config.weight,
     health?.upSinceMs ?? -Infinity,

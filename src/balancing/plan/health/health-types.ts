@@ -23,7 +23,7 @@ export interface HealthMemory {
   readonly isolatedUntilMs: number | undefined;
 }
 
-/** The health of one service. Times are on the clock of the check states. */
+/** The health of one service. Times are on the monotonic clock that the prober uses for its check states. */
 export interface ServiceHealth {
   /** The service as the objects describe it. */
   readonly base: DesiredVirtualService;
@@ -45,9 +45,12 @@ export interface ServiceHealth {
   readonly isPanicking: boolean;
   /** Whether the sorry server gets the clients, because the quorum is lost. */
   readonly isSorryServing: boolean;
-  /** No node gets clients before this time. Undefined if there is no delay, and Infinity while no node is up. */
+  /**
+   * With `deliverTo: Node`, no node gets clients before this time, so that kube-proxy can install its rules. Undefined
+   * if there is no delay, and Infinity while no node is up.
+   */
   readonly startsAtMs: number | undefined;
-  /** Whether the service waits for new servers to become usable; see `isSettling`. */
+  /** Whether the service waits for new servers to pass their first probe or their start delay; see `isSettling`. */
   readonly isSettling: boolean;
   /** When the result changes without a new probe; undefined if never. */
   readonly wakeAtMs: number | undefined;
@@ -61,6 +64,7 @@ export interface ServerHealth {
   readonly entry: string;
   /** Undefined if the server has no check. */
   readonly checkState: CheckState | undefined;
+  /** The recent failures, for flap damping. */
   readonly flaps: FlapHistory;
   /** The effective state: after flap damping and `graceUntilMs`. */
   readonly isUp: boolean;

@@ -1,4 +1,7 @@
-/** How long a silent server stays in use because this director is, or was, isolated. */
+/**
+ * Input for the grace period: the time for which a server that does not reply stays in use, because this director is or
+ * was isolated, so that the fault is probably its own.
+ */
 import { isSuspect, maxProbePeriodMs, mayBeNetworkFault, type CheckState } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredVirtualService, ServerCheck } from '../types.ts';
@@ -24,11 +27,13 @@ export function isUnresponsive({ probe }: ServerCheck, { isUp, reason }: CheckSt
  */
 export function findPassingSince({ key, service, view, isolation }: GraceInput): number {
   let sinceMs = Infinity;
+  // The other kind of isolation is a lost uplink, with which no server passes.
   if (isolation !== 'MostServersFail') return sinceMs;
   for (const [serverKey, { config, check, refuses }] of service.realServers) {
     if (config.weight === 0 || refuses) continue;
     if (check === undefined) return -Infinity;
     const state = view.stateOf(formatEntry(key, serverKey));
+    // The state must come from probes (`isProven`), and the latest probe must not have failed (`isSuspect`).
     if (state?.isUp === true && state.isProven && !isSuspect(state))
       sinceMs = Math.min(sinceMs, state.sinceMs);
   }
@@ -38,7 +43,8 @@ export function findPassingSince({ key, service, view, isolation }: GraceInput):
 /**
  * Returns until when a silent server stays up, or undefined if it goes down. When a network returns, its servers do not
  * all pass at the same moment, so each gets the time for `successThreshold` probes.
- * @param replaceableSinceMs since when it has been failing while another server of its service passes, or Infinity
+ * @param replaceableSinceMs since when the silent server has been failing while another server of its service passes,
+ * or Infinity
  */
 export function findGrace(
   { policy, probe }: ServerCheck,

@@ -8,8 +8,8 @@ const lastQuiesced = cacheSlot<DesiredState>();
 /**
  * Returns the desired state of a director in maintenance: every real server has weight 0, so new clients have to use
  * another director. Services, addresses and iptables rules stay, and no real server is removed. Draining real servers
- * continue to drain, last resorts included. Probes still reach their servers, and so do the clients of the node's own
- * address.
+ * continue to drain, even those that serve only because no other does (`lastResort`). Probes still reach their servers,
+ * and so do the clients of the node's own address.
  */
 export function quiesceDirector(desired: DesiredState, caches = new Caches()): DesiredState {
   return caches.keep(lastQuiesced, { ...desired, services: caches.map(quiesceService, desired.services) });
@@ -22,6 +22,7 @@ function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
 }
 
 function quiesceServer(server: DesiredRealServer): DesiredRealServer {
+  // This host is a server itself, and other directors send it clients, which it must go on serving.
   if (server.servesPeers) return server;
   // A `Drained` server would keep its persistent clients. As `Standby` it does not, so that they move to another
   // director.
@@ -45,14 +46,14 @@ export function tableWithoutMaintenance(
   desired: DesiredState,
   isLeaving: (entry: string) => boolean,
 ): Pick<IpvsTable, 'get' | 'entries'> {
-  const known = new Map<string, ObservedVirtualService>();
+  const restoredServices = new Map<string, ObservedVirtualService>();
   return {
     entries: () => table.entries(),
     get(key) {
-      const [service, wanted] = [table.get(key), desired.services.get(key)];
-      if (service !== undefined && wanted !== undefined && !known.has(key))
-        known.set(key, withWeights(key, service, wanted, isLeaving));
-      return known.get(key) ?? service;
+      const [service, desiredService] = [table.get(key), desired.services.get(key)];
+      if (service !== undefined && desiredService !== undefined && !restoredServices.has(key))
+        restoredServices.set(key, withWeights(key, service, desiredService, isLeaving));
+      return restoredServices.get(key) ?? service;
     },
   };
 }

@@ -12,14 +12,17 @@ export interface RefusalInput {
 
 export interface WithoutRefusing {
   readonly desired: DesiredState;
-  /** The services that have lost a server in this way. */
+  /** The services in which a server has got weight 0 because it refuses connections. */
   readonly refusing: DesiredState['services'];
 }
 
 type Rules = Pick<DesiredState, 'ruleSources'>;
 
-/** Whether a refusal may take a server out. FTP is exempt, because its data connections need one particular server. */
-export function mayAvoidRefusing(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
+/**
+ * Whether a server of this service may get weight 0 for refusing connections. FTP is exempt, because its data
+ * connections need one particular server.
+ */
+export function canTakeOutRefusing(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
   const { key, owner } = service;
   const isFtp = ruleSources.parts
     .get(objectKey(owner))
@@ -27,7 +30,10 @@ export function mayAvoidRefusing(service: DesiredVirtualService, { ruleSources }
   return isFtp !== true && service.realServers.size > 1 && avoidsRefusingServers(service);
 }
 
-/** @param desired with the results of health checks applied */
+/**
+ * Gives weight 0 to the servers that refuse connections, in the services that allow it.
+ * @param desired with the results of health checks applied
+ */
 export function takeOutRefusing(desired: DesiredState, input: RefusalInput, caches: Caches): WithoutRefusing {
   if (input.refusals.size === 0 && !input.hasDroppedResets) return { desired, refusing: emptyMap };
   return caches.memo(applyRefusals, desired, input);
@@ -52,10 +58,11 @@ function withoutRefusing(
   _key: string,
   input: Pick<RefusalInput, 'refusals'> & Rules,
 ): DesiredVirtualService | undefined {
-  if (!mayAvoidRefusing(service, input)) return undefined;
+  if (!canTakeOutRefusing(service, input)) return undefined;
   const edits = new Map<string, DesiredRealServer>();
   let hasOthers = false;
   for (const [key, server] of service.realServers) {
+    // An entry with `refuses` is no server: the director refuses its clients on purpose.
     if (server.config.weight === 0 || server.refuses) continue;
     const refusal = isNatServer(server) ? input.refusals.get(key) : undefined;
     if (refusal === undefined) hasOthers = true;

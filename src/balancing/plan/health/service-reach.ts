@@ -9,10 +9,11 @@ import { isQuorumMember } from './settling.ts';
 interface ServiceReach {
   readonly name: string;
   readonly vips: readonly IpAddress[];
-  /** Whether none of the regular servers works or can be reached. */
+  /** Whether none of the regular servers, as opposed to sorry servers, works or can be reached. */
   readonly isLost: boolean;
   /**
-   * Whether clients are still handled: by a sorry server, in panic mode, or by routing past an intercepting service.
+   * Whether clients are still handled: by a sorry server, in panic mode (which ignores the checks), or by routing their
+   * traffic past an intercepting service.
    */
   readonly hasFallback: boolean;
   /** Whether a reachable server has a weight after the health checks, even if it fails its check. */
@@ -26,7 +27,7 @@ interface ServiceReach {
 interface ReachRules {
   /**
    * Whether other directors may have other objects, as when each reads its own files. If not, a service without servers
-   * and backups has none on any director, and is omitted.
+   * has none on any director, says nothing about this one, and is omitted.
    */
   readonly hasOwnObjects: boolean;
   /** Returns the interface that leads to a real server if its link is down. That is known without a health check. */
@@ -59,11 +60,12 @@ function reachOf(
 ): ReachWithoutVips | undefined {
   // No election can move the address of a node.
   if (service === undefined || service.isForProbes || service.isOnNode) return undefined;
-  const weighted = [...service.realServers.values()].filter(
+  const serversWithWeight = [...service.realServers.values()].filter(
     ({ config, refuses }) => config.weight > 0 && !refuses,
   );
-  if (weighted.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
-  const members = weighted.filter(isQuorumMember);
+  // `omitsPeers` means that the service has servers, which were left out because they are other directors.
+  if (serversWithWeight.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
+  const members = serversWithWeight.filter(isQuorumMember);
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
   // A sorry server that is up only because the director is isolated does not respond, so it is no fallback.
   const hasSorryPage =
@@ -72,7 +74,9 @@ function reachOf(
       ([key, { isUp, graceUntilMs }]) =>
         service.realServers.get(key)?.isSorry && isUp && graceUntilMs === undefined,
     );
-  const check = (members.length > 0 ? members : weighted).find((server) => server.check !== undefined)?.check;
+  const check = (members.length > 0 ? members : serversWithWeight).find(
+    (server) => server.check !== undefined,
+  )?.check;
   const intervalMs = check === undefined ? 0 : maxProbePeriodMs(check.probe);
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
@@ -120,7 +124,7 @@ export function listCheckIntervals({ services, allocations }: DesiredState): Rea
   return intervals;
 }
 
-/** Returns the VIPs of the services that await new servers. */
+/** Returns the VIPs of the services that wait for new servers to pass their first probe or their start delay. */
 export function listStartingVips(
   health: HealthMemory,
   { allocations }: DesiredState,
@@ -138,8 +142,9 @@ function listVips(vipOrMark: VipOrMark, vipsOfMark: ReturnType<typeof vipsByMark
 }
 
 /**
- * Returns the services that this director may be unable to serve because it is isolated. If only one of several
- * namespaces has health checks, its failures say nothing about the others.
+ * Returns the services that this director may be unable to serve because it is isolated. That is all of them, unless
+ * the only sign is that most checked servers fail, and these belong to one of several namespaces. Their failures then
+ * say nothing about the others.
  */
 export function listIsolatedServices(
   health: HealthMemory,
@@ -152,9 +157,9 @@ export function listIsolatedServices(
       [...servers.values()].some(({ isUp, checkState }) => isUp && checkState !== undefined),
   );
   const namespaces = new Set(checkedServices.map(([, { base }]) => base.owner.namespace));
-  const isGeneral =
+  const affectsAllServices =
     namespaces.size > 1 || [...services.values()].every(({ owner }) => namespaces.has(owner.namespace));
-  return isGeneral ? 'All' : new Map(checkedServices.map(([key]) => [key, true]));
+  return affectsAllServices ? 'All' : new Map(checkedServices.map(([key]) => [key, true]));
 }
 
 function checkOf({ realServers }: DesiredVirtualService) {

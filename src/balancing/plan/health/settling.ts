@@ -9,22 +9,26 @@ import type { ServerHealth, ServiceHealth } from './health-types.ts';
 /** The longest wait for the first probe of a server. A probe may be unable to run, for example without its Secret. */
 const firstProbeWaitMs = 5000;
 
-/** Whether a server should get clients according to its object. Only these servers count for the quorum. */
+/**
+ * Whether a server should get clients according to its object. Only these servers count for the quorum. An entry with
+ * `refuses` is no server: the director itself refuses its clients.
+ */
 export function isQuorumMember({ config, isSorry, refuses }: DesiredRealServer): boolean {
   return config.weight > 0 && !isSorry && refuses !== true;
 }
 
 /**
- * Whether a server is a node (`deliverTo: Node`). During a change to that mode, `bridgeEdits` may keep pods beside the
- * nodes.
+ * Whether a server is a node (`deliverTo: Node`); only a node has a count of `members`. During a change to that mode,
+ * `bridgeEdits` may keep pods beside the nodes.
  */
 export function isNode(server: DesiredRealServer | undefined): boolean {
   return server?.members !== undefined;
 }
 
 /**
- * Returns when the nodes of a new service start to get clients, or undefined if they do now. The delay begins when the
- * first node is up; until then the result is Infinity. Nodes that the kernel already uses are not new.
+ * Returns when the nodes of a new service start to get clients, or undefined if they do now. They wait for
+ * `startDelayMs`, in which kube-proxy installs its rules. The delay begins when the first node is up; until then the
+ * result is Infinity. Nodes that the kernel already uses are not new.
  */
 export function findNodeStartTime(
   { policy: { startDelayMs } }: DesiredVirtualService,
@@ -51,14 +55,16 @@ export function findUsableAt(
   nowMs: number,
 ): number | undefined {
   if (startsAtMs !== undefined && startsAtMs !== Infinity) return startsAtMs;
-  // A node is awaited although it fails, because it refuses probes until kube-proxy has opened its health port.
+  // A server is awaited until its first probe has proved its state. A node of a new service is awaited although it
+  // fails, because it refuses probes until kube-proxy has opened its health port.
   const isAwaited = state?.isUp === false && (!state.isProven || startsAtMs !== undefined);
   return isAwaited && nowMs < state.sinceMs + firstProbeWaitMs ? state.sinceMs + firstProbeWaitMs : undefined;
 }
 
 /**
- * Whether a service awaits new servers: it has no other that takes clients, or it counts them for a quorum or a panic
- * threshold. A server that `servers` lacks is about to be checked for the first time.
+ * Whether a service awaits new servers. It does if some are not usable yet, and either no other server takes clients,
+ * or the service counts its servers for a quorum or a panic threshold. A server that `servers` lacks is about to be
+ * checked for the first time.
  */
 export function isSettling(
   { realServers, policy }: DesiredVirtualService,
@@ -67,12 +73,12 @@ export function isSettling(
   let [isAnyAwaited, isAnyUsable] = [false, false];
   for (const [key, server] of realServers) {
     if (!isQuorumMember(server)) continue;
-    const known = servers?.get(key);
-    const isAwaited = known
-      ? known.usableAtMs !== undefined
+    const health = servers?.get(key);
+    const isAwaited = health
+      ? health.usableAtMs !== undefined
       : isNode(server) || server.check?.initialState === 'Down';
     isAnyAwaited ||= isAwaited;
-    isAnyUsable ||= !isAwaited && known?.isUp !== false;
+    isAnyUsable ||= !isAwaited && health?.isUp !== false;
   }
   return isAnyAwaited && (!isAnyUsable || policy.hasOwnQuorum || policy.panicThresholdPercent > 0);
 }

@@ -31,15 +31,18 @@ function withdraw(
   { lost }: { readonly lost: readonly IpAddress[] | undefined },
   caches: Caches,
 ): readonly VipBinding[] {
-  const set = lost && new Set(lost);
+  const lostSet = lost && new Set(lost);
   return vips.map((binding) =>
-    binding.device === routedVipDevice && set?.has(binding.vip) !== false
-      ? caches.memo(moveAway, binding, {})
+    binding.device === routedVipDevice && lostSet?.has(binding.vip) !== false
+      ? caches.memo(moveToWithdrawnDevice, binding, {})
       : binding,
   );
 }
 
-const moveAway = (binding: VipBinding): VipBinding => ({ ...binding, device: withdrawnVipDevice });
+const moveToWithdrawnDevice = (binding: VipBinding): VipBinding => ({
+  ...binding,
+  device: withdrawnVipDevice,
+});
 
 export function hasRoutedVips({ vips }: Pick<DesiredState, 'vips'>): boolean {
   return vips.some(({ device }) => device === routedVipDevice);
@@ -66,9 +69,12 @@ export function findLostVips(
   unreached: ReadonlyMap<string, true> = emptyMap,
 ): ReadonlySet<IpAddress> {
   if (!hasRoutedVips(declared)) return new Set();
-  const checked = caches.join(ifExpected, [declared.services, effective.services]);
-  const expected = caches.join(emptyIfUnreached, [checked, unreached]);
-  const [down, up] = [caches.tally(vipOrMarkIfDown, expected), caches.tally(vipOrMarkIfUp, expected)];
+  const servicesAfterHealth = caches.join(ifExpected, [declared.services, effective.services]);
+  const expectedServices = caches.join(emptyIfUnreached, [servicesAfterHealth, unreached]);
+  const [down, up] = [
+    caches.tally(vipOrMarkIfDown, expectedServices),
+    caches.tally(vipOrMarkIfUp, expectedServices),
+  ];
   return caches.memo(listLost, down, { up, vips: declared.vips, marks: declared.allocations.marks });
 }
 

@@ -43,7 +43,10 @@ import type {
  */
 export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 
-/** The iptables rules of one VirtualService. */
+/**
+ * The iptables rules of one VirtualService. The omitted lists are added later, from the pools, the host's facts and the
+ * kernel's table.
+ */
 export type PacketRulesPart = Omit<
   AddressRules,
   'answers' | 'refusals' | 'ftp' | 'openVips' | 'sharedVips' | 'sourceVips'
@@ -51,12 +54,16 @@ export type PacketRulesPart = Omit<
   /** Whether this host is one of its real servers. */
   readonly hasOwnServer: boolean;
   /**
-   * The VIPs with ports for which every director picks the same server by hash. Only their ICMP errors need the relay.
+   * The VIPs with ports for which every director picks the same server by hash. Only their ICMP errors need to be
+   * relayed to another director.
    */
   readonly hashedVips: readonly IpAddress[];
 };
 
-/** A service without real servers uses the method of its VirtualService, as it does for the sysctls. */
+/**
+ * Whether a kernel service has NAT servers. One without real servers uses the method of its VirtualService, as it does
+ * for the sysctls.
+ */
 function usesNat({ resource }: VirtualServicePlan, { service }: ServicePlan): boolean {
   if (service.realServers.size === 0) return resource.spec.forwarding.method === 'NAT';
   return [...service.realServers.values()].some(({ config }) => config.forwarding === 'NAT');
@@ -84,13 +91,15 @@ export const isFromKubernetesService = ({ resource }: VirtualServicePlan): boole
 export function computePacketRulesPart(plan: VirtualServicePlan, input: PartInput): PacketRulesPart {
   const { uplinks, hasSourceNat, remotePorts, ownAddresses } = input;
   const { services } = plan;
+  // `remotePorts` are the ports on the addresses of other nodes, which only their own directors serve.
   const vips = plan.vips.filter((vip) => remotePorts.every((span) => span.vip !== vip));
   const claims: VipClaim[] = [];
   const sourceNat: PortSpan[] = [];
   const mixed: PortSpan[] = [];
   const tracked: PortSpan[] = [];
-  // `tracked` ports have NAT servers, and `direct` ports have only DR or TUN servers. `mixed` ports have SNAT, but must
-  // not be relayed. `routed` ports need the relay if their VIP is routed.
+  // `tracked` ports have NAT servers, and `direct` ports have only DR or TUN servers. `mixed` ports have SNAT, but also
+  // DR or TUN servers or a node's address, so they must not be relayed. `routed` ports need the relay if their VIP is
+  // routed. On `servedHere` ports, this host is a real server itself.
   const direct: PortSpan[] = [];
   const servedHere: PortSpan[] = [];
   const routed: PortSpan[] = [];
@@ -137,6 +146,7 @@ export function computePacketRulesPart(plan: VirtualServicePlan, input: PartInpu
     routed: routed.slice(),
     hashedVips: services.some(({ service }) => picksSameServerEverywhere(service)) ? vips : [],
     hasOwnServer: servedHere.length > 0,
+    // These ports skip the firewall of kube-proxy, which would drop their packets.
     acceptedFirst: isFilteredByProxy ? claims.map(spanOf) : [],
   };
 }
@@ -158,6 +168,7 @@ function listPodSourceNat({ claims, family, service }: ServicePlan, input: PartI
 
 interface PacketRulesInput {
   readonly parts: ReadonlyMap<string, PacketRulesPart>;
+  /** The forwarding features that any service uses. */
   readonly needs: AllNeeds;
   readonly facts: DirectorFacts;
   readonly pools: Pick<Pools, 'isManagedElsewhere' | 'isOpen' | 'isRouted'>;
@@ -221,6 +232,7 @@ interface PartSettings extends Pick<PacketRulesInput, 'pools'> {
   readonly ftpPorts: readonly number[];
 }
 
+/** Completes the rules of a VirtualService or an address with what depends on the pools and the host. */
 function completePart(
   ofService: Part | undefined,
   ofAddress: Part | undefined,
@@ -237,8 +249,8 @@ function completePart(
     ...part
   } = ofService ?? ofAddress ?? {};
   // The relay needs the sysctl `schedule_icmp` off, so it must also carry the ICMP errors of `mh` services, which need
-  // no relay otherwise. It carries them for each VIP with a relayed port, so these VIPs get port 0, which has no
-  // connections.
+  // no relay otherwise. It carries them for each VIP with a relayed port. So these VIPs get port 0 as a relayed port,
+  // which has no connections.
   const icmpOnlyVips = hasRelayedPorts && routed.length === 0 ? hashedVips : [];
   const relayed = [
     ...routed,
@@ -246,8 +258,9 @@ function completePart(
   ];
   return keepIfEqual<Part>(last, {
     ...part,
-    // An address that another program manages gets no default reject rule, because an unclaimed port could be the
-    // host's SSH server.
+    // An address that another program manages is listed in `sharedVips` instead of `vips`. It gets no default reject
+    // rule, because an unclaimed port could be the host's SSH server. `openVips` leave their unclaimed ports to the
+    // host too.
     vips: vips.filter((vip) => !pools.isManagedElsewhere(vip)),
     sharedVips: vips.filter((vip) => pools.isManagedElsewhere(vip)),
     openVips: vips.filter((vip) => pools.isOpen(vip)),
@@ -261,6 +274,7 @@ function completePart(
 function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRules {
   return {
     acceptIn: facts.denyingChains ?? [],
+    // Across subnets, packets that other directors relay arrive through a tunnel.
     uplinks: [...clientDevices(facts), ...(facts.relay === 'AcrossSubnets' ? [ringTunnel.device] : [])],
     hasNodePaths,
     ...(facts.leavesFirewall === true ? { leavesFirewall: true } : { peers: firewalledPeers(facts) }),

@@ -20,7 +20,7 @@ export function breakLoops(
   rejections: RejectionList,
 ): void {
   const { ownAddresses, otherDirectors, failover } = rules;
-  const removed = new Set<string>();
+  const removedPeers = new Set<string>();
   let mayLoop = false;
   for (const { service, claims } of plan.services) {
     const directServers = [...service.realServers].filter(([, { config }]) => config.forwarding !== 'NAT');
@@ -29,6 +29,7 @@ export function breakLoops(
     const peers = directServers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
     const role = findRole(localServers, vips, rules);
+    // `servesPeers` notes that other directors send clients to this host's server. A backup gets `Only` those.
     const servesPeers = role === 'Backup' ? 'Only' : 'Also';
     if (getsClientsOfPeers(directServers, vips, rules))
       for (const [name, server] of localServers) service.realServers.set(name, { ...server, servesPeers });
@@ -43,7 +44,7 @@ export function breakLoops(
     for (const [name, { key, config, lastResort }] of peers) {
       if (role === 'Backup' || (role === 'Master' && rules.vrrpRole?.livePeers.includes(key.rip))) continue;
       service.realServers.delete(name);
-      if (role === undefined) removed.add(key.rip);
+      if (role === undefined) removedPeers.add(key.rip);
       if (role === undefined && (config.weight > 0 || lastResort)) service.omitsPeers = true;
     }
     // A VRRP backup uses only its own server. It keeps the others as standbys, so that they are checked for a takeover.
@@ -58,7 +59,7 @@ export function breakLoops(
         });
     }
   }
-  if (!mayLoop && removed.size === 0) return;
+  if (!mayLoop && removedPeers.size === 0) return;
   rejections.warn({
     object: plan.owner,
     path: ['spec', 'forwarding', 'method'],
@@ -67,7 +68,7 @@ export function breakLoops(
       ? 'This director is a real server of the service, too. If another real server is also a director, the two send ' +
         'packets to each other in a loop, and some clients get no response. Name such servers by their addresses in ' +
         'failover.directors, or use NAT, or real servers that are not directors.'
-      : `This director is a real server of the service, and so are the directors ${[...removed].join(', ')}. It ` +
+      : `This director is a real server of the service, and so are the directors ${[...removedPeers].join(', ')}. It ` +
         'sends no clients to them, because their packets would loop. Use NAT, or real servers that are not directors.',
   });
 }
@@ -93,7 +94,10 @@ function findRole(
     : undefined;
 }
 
-/** Whether another director sends clients to this one: the master, or with routed VIPs one that is no server itself. */
+/**
+ * Whether another director sends clients to the server on this one. With VRRP, that is the master. With routed VIPs, it
+ * is any director that is no real server itself.
+ */
 function getsClientsOfPeers(
   directServers: Servers,
   vips: readonly IpAddress[],

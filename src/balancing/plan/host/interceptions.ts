@@ -47,6 +47,7 @@ export function listInterceptions(
 
 const ifIntercepting = (plan: VirtualServicePlan) => (isIntercepting(plan.resource.spec) ? plan : undefined);
 
+/** Selects the VIPs of a VirtualService if one of them is in no pool any more, and so is not exempt with a pool. */
 const vipsOutsidePools = (
   plan: VirtualServicePlan | undefined,
   pools: readonly (string | undefined)[] | undefined,
@@ -62,13 +63,18 @@ function describeTraffic(
 ): readonly DesiredInterception[] {
   const ownNetworks = listOwnNetworks(facts);
   // Whole pools are exempt, so that a new VIP changes no rule.
-  const virtual = [
+  const vipNetworks = [
     ...pools.flatMap(({ spec }) => spec.addresses.flatMap(networksOfRange)),
     ...pools.flatMap(({ spec }) => spec.floatingAddresses ?? []).map(networkOfHost),
     ...vipsWithoutPool.map(networkOfHost),
   ];
-  const exempt = mergeNetworks([...ownNetworks, ...virtual, ...facts.reservedCidrs, ...reservedNetworks]);
-  const all = [...intercepting.values()].flatMap(({ resource: { spec }, services }) =>
+  const exemptNetworks = mergeNetworks([
+    ...ownNetworks,
+    ...vipNetworks,
+    ...facts.reservedCidrs,
+    ...reservedNetworks,
+  ]);
+  const interceptions = [...intercepting.values()].flatMap(({ resource: { spec }, services }) =>
     services.flatMap(({ service: { key }, family }) => {
       if (key.kind !== 'mark') return [];
       const ofFamily = (networks: readonly Cidr[]) =>
@@ -83,12 +89,12 @@ function describeTraffic(
         sources,
         destinations,
         exemptSources: exemptionsIn(sources, ownNetworks),
-        exemptDestinations: exemptionsIn(destinations, exempt),
+        exemptDestinations: exemptionsIn(destinations, exemptNetworks),
         whenUnavailable: spec.whenUnavailable ?? 'Route',
       };
     }),
   );
-  return all.toSorted((a, b) => a.mark - b.mark);
+  return interceptions.toSorted((a, b) => a.mark - b.mark);
 }
 
 /**

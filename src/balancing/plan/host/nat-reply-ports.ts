@@ -4,7 +4,10 @@ import { avoidsRefusingServers } from '../checks/refusal-policy.ts';
 import { hasOwnerFlag } from '../types.ts';
 import { spansOf, type ServicePair } from './service-pairs.ts';
 
-/** Returns, by network, the ports from which NAT real servers reply through the director. */
+/**
+ * Returns, by network, the ports from which NAT real servers reply through the director. Each pair is a service as it
+ * is desired and as the kernel has it.
+ */
 export function collectNatReplyPorts(
   pairs: ReadonlyMap<string, ServicePair>,
   caches: Caches,

@@ -7,15 +7,19 @@ function uplinkTo(ip: IpAddress, uplinks: readonly Uplink[]): Uplink | undefined
   return uplinks.find(({ subnets }) => subnets.some((subnet) => isInCidr(ip, subnet)));
 }
 
-/** Whether direct routing can reach an address. A controller knows no uplinks, and leaves it to the directors. */
+/**
+ * Whether direct routing can reach an address. The controller knows no uplinks, so it gets true and leaves the check to
+ * the directors.
+ */
 export function isOnLink(ip: IpAddress, { uplinks }: Pick<DirectorFacts, 'uplinks'>): boolean {
   return uplinks.length === 0 || uplinkTo(ip, uplinks) !== undefined;
 }
 
 /**
  * Computes how this director reaches the pods on directors, including its own, without passing their IPVS again
- * (`deliverTo: Node`). All paths use the uplink that has this node's address. Returns undefined if this host is not a
- * director or cannot create the interfaces for them.
+ * (`deliverTo: Node`). Each director has a macvlan interface for that, whose MAC and IP addresses are its `path`. All
+ * paths use the uplink that has this node's address. Returns undefined if this host is not a director or cannot create
+ * the interfaces for them.
  */
 export function computeNodePaths({
   cluster,

@@ -17,7 +17,7 @@ export function warnOfSameSubnet(
   const ranges = plan.resource.spec.sourceRanges.filter(({ prefixLength }) => prefixLength > 0);
   const subnets = uplinks.flatMap((uplink) => uplink.subnets);
   const vipSubnets = subnets.filter((subnet) => plan.vips.some((vip) => isInCidr(vip, subnet)));
-  const findClients = (rip: IpAddress): Cidr | undefined => {
+  const findClientNetwork = (rip: IpAddress): Cidr | undefined => {
     if (ranges.length === 0) return vipSubnets.find((subnet) => isInCidr(rip, subnet));
     const serverSubnets = subnets.filter((subnet) => isInCidr(rip, subnet));
     return ranges.find(
@@ -27,17 +27,17 @@ export function warnOfSameSubnet(
   if (ranges.length === 0 && vipSubnets.length === 0) return;
   for (const { service } of plan.services) {
     for (const { key, config } of service.realServers.values()) {
-      // The entry of a RealServer with `refuse` has the VIP as its address.
+      // A RealServer with `refuse` makes the director refuse clients, and its entry has the VIP as its address.
       const isLocal = ownAddresses.has(key.rip) || plan.vips.includes(key.rip);
-      const clients = config.forwarding === 'NAT' && !isLocal ? findClients(key.rip) : undefined;
-      if (clients === undefined) continue;
+      const clientNetwork = config.forwarding === 'NAT' && !isLocal ? findClientNetwork(key.rip) : undefined;
+      if (clientNetwork === undefined) continue;
       const subject = ranges.length === 0 ? "The VIP's subnet" : 'The source range';
       rejections.warn({
         object: plan.owner,
         path: ['spec', ranges.length === 0 ? 'forwarding' : 'sourceRanges'],
         reason: 'ClientsBesideServers',
         message:
-          `${subject} ${formatCidr(clients)} includes neighbours of the real server ${key.rip}. With NAT, such ` +
+          `${subject} ${formatCidr(clientNetwork)} includes neighbours of the real server ${key.rip}. With NAT, such ` +
           'clients get no response, because it bypasses the director. To serve them, use sourceNAT: true' +
           (service.isOnNode ? '.' : ', DR or TUN.'),
       });

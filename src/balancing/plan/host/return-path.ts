@@ -42,7 +42,10 @@ export function warnOfReturnPath(
   rejections.warn({ object: plan.owner, path: ['spec', 'forwarding'], ...problem });
 }
 
-/** Finds a VIP whose pool elects its director separately, so that it can be on another director than the gateway. */
+/**
+ * Finds a VIP whose pool has its own VRRP election, so that it can be on another director than the servers' gateway.
+ * `placedBy` names the field of `announce.l2` that causes that election.
+ */
 function findSeparateElection(vips: readonly IpAddress[], { pools }: Rules): Problem | undefined {
   for (const { name, placedBy, addresses } of pools.list) {
     const vip = vips.find((ip) => addresses.has(ip));
@@ -57,6 +60,10 @@ function findSeparateElection(vips: readonly IpAddress[], { pools }: Rules): Pro
   return undefined;
 }
 
+/**
+ * Finds a VIP that is in another VRRP instance than the gateway addresses, so that the two can be on different
+ * directors.
+ */
 function findOtherInstance(vips: readonly IpAddress[], { failover }: Rules): Problem | undefined {
   const { instances = [], gatewayAddresses = [] } = failover ?? {};
   const instanceOf = (ip: IpAddress): number => instances.findIndex((addresses) => addresses.includes(ip));
@@ -71,6 +78,10 @@ function findOtherInstance(vips: readonly IpAddress[], { failover }: Rules): Pro
   };
 }
 
+/**
+ * Finds a real server without a gateway address that fails over, or a routed VIP, whose clients arrive at every
+ * director.
+ */
 function findGatewayProblem(
   vips: readonly IpAddress[],
   rips: readonly IpAddress[],
@@ -79,12 +90,12 @@ function findGatewayProblem(
 ): Problem | undefined {
   if (failover === undefined) return undefined;
   const { gatewayAddresses, isFromFiles } = failover;
-  const routed = vips.find(
+  const routedVip = vips.find(
     (vip) =>
       pools.isRouted(vip) ||
       (!pools.isAnnouncedByL2(vip) && uplinks.length > 0 && findUplink(vip, uplinks) === undefined),
   );
-  if (routed === undefined && !isFromFiles && !vips.some((vip) => pools.isAnnouncedByL2(vip)))
+  if (routedVip === undefined && !isFromFiles && !vips.some((vip) => pools.isAnnouncedByL2(vip)))
     return undefined;
   const serverWithoutGateway = rips.find(
     (rip) => !gatewayAddresses.some((gateway) => canUseGateway(rip, gateway, uplinks)),
@@ -99,12 +110,15 @@ function findGatewayProblem(
     };
   // The real servers need only one gateway address of a family. If there is a second, routers can use it as their next
   // hop for the VIP.
-  if (routed === undefined || gatewayAddresses.filter((ip) => ipFamily(ip) === ipFamily(routed)).length > 1)
+  if (
+    routedVip === undefined ||
+    gatewayAddresses.filter((ip) => ipFamily(ip) === ipFamily(routedVip)).length > 1
+  )
     return undefined;
   return {
     reason: 'GatewayElsewhere',
     message:
-      `${routed} is routed to every director, but NAT clients get a response only from the one with the real ` +
+      `${routedVip} is routed to every director, but NAT clients get a response only from the one with the real ` +
       `servers' gateway. Route it to a second address of failover.gatewayAddresses, or use ${otherMethods}.`,
   };
 }

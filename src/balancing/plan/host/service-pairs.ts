@@ -15,6 +15,7 @@ type Marks = Pick<Allocations, 'marks'>;
 
 const lastMarks = cacheSlot<Allocations['marks']>(isEqualJson);
 
+/** Joins the desired services with those in the kernel, by key. */
 export function pairServices(
   { services, table, marks }: Marks & Pick<DesiredState, 'services'> & { readonly table: IpvsTable },
   caches: Caches,
@@ -50,6 +51,7 @@ function spansOfMark(
   { byMark }: { readonly byMark: ReturnType<typeof groupByMark> },
   last: readonly PortSpan[] | undefined,
 ): readonly PortSpan[] {
+  // A service that intercepts routed traffic for whole networks has no VIP, and so no ports on one.
   if (isInterceptMark(mark)) return keepIfEqual(last, []);
   const spans = (byMark.get(mark) ?? []).flatMap(({ vip, claims }) =>
     claims.map((claim) => ({ vip, ...claim })),

@@ -18,13 +18,13 @@ export type ForwardingNeeds = Omit<
 > & {
   /** The VIPs with the scheduler `mh`, which chooses the same real server on every director. */
   readonly hashedVips: readonly IpAddress[];
-  /** Whether directors relay its connections to each other, if they have a relay. */
+  /** Whether directors relay its connections to each other, if relaying is turned on. */
   readonly hasRelayedPorts: boolean;
 };
 
 export function computeForwardingNeeds(
   { resource, services }: VirtualServicePlan,
-  known: Pick<ForwardingNeeds, 'hasSourceNat' | 'hasRelayedPorts'>,
+  knownNeeds: Pick<ForwardingNeeds, 'hasSourceNat' | 'hasRelayedPorts'>,
 ): ForwardingNeeds {
   const { method } = resource.spec.forwarding;
   const nat = { IPv4: false, IPv6: false };
@@ -45,11 +45,12 @@ export function computeForwardingNeeds(
     hasIpv6Nat: nat.IPv6,
     hasTunnel,
     hasDirectRouting,
-    ...known,
+    ...knownNeeds,
     hasInterception,
     hasInterceptionTunnel: hasInterception && hasTunnel && services.some(({ family }) => family === 'IPv4'),
     hashedVips:
       resource.spec.scheduler === 'mh' ? services.flatMap(({ claims }) => claims.map(({ vip }) => vip)) : [],
+    // An SCTP service has several paths if it has several VIPs, and so more claims than ports.
     hasSctpPaths: services.some(
       ({ claims, ports }) =>
         claims.length > ports.length && claims.some(({ protocol }) => protocol === 'SCTP'),
@@ -59,7 +60,10 @@ export function computeForwardingNeeds(
 
 type Flag = Exclude<keyof ForwardingNeeds, 'hashedVips'>;
 
-/** Lists the flags that are set and the hashed VIPs, so that `Caches.tally` can merge them over all services. */
+/**
+ * Lists the flags that are set and the VIPs with the scheduler `mh`, so that `Caches.tally` can merge them over all
+ * services.
+ */
 export function listNeeds({ hashedVips, ...flags }: ForwardingNeeds): readonly (Flag | IpAddress)[] {
   return [...(Object.keys(flags) as Flag[]).filter((name) => flags[name]), ...hashedVips];
 }
@@ -111,7 +115,11 @@ function isRelayComplete({ failover, relay, uplinks }: DirectorFacts): boolean {
   return relay === 'AcrossSubnets' || (relay === 'WithinSubnet' && failover.directors.every(isOnLink));
 }
 
-/** Whether the firewall admits some service's packets only if conntrack keeps the connections of IPVS. */
+/**
+ * Whether the firewall admits some service's packets only if conntrack keeps the connections of IPVS. That is so if it
+ * admits only tracked new connections (`AdmitsOnlyNew`), or if there is NAT and it drops INVALID packets, by iptables
+ * (`DropsInvalid`) or nftables (`NativeDropsInvalid`).
+ */
 function isConntrackDemanded(needs: AllNeeds, { stateRules = [] }: DirectorFacts): boolean {
   if (stateRules.includes('AdmitsOnlyNew')) return true;
   return (

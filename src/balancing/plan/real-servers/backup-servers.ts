@@ -3,13 +3,17 @@ import { objectRefOf, type RealServerResource } from '#api';
 import type { ObjectProblem, VirtualServicePlan } from '../types.ts';
 import type { RealServerEntry } from './server-maker.ts';
 
-/** A sorry server is drained until it is needed, and has the weight that it gets then. */
+/**
+ * Turns an entry into that of a backup. Like a sorry server, it is drained (`Standby`) until it is needed, and has the
+ * weight that it gets then.
+ */
 export function asBackup({ realServer, ...entry }: RealServerEntry): RealServerEntry {
   const intent =
     realServer.config.weight > 0 || realServer.intent === 'LastResort' ? 'Standby' : realServer.intent;
   return { ...entry, realServer: { ...realServer, isSorry: true, intent, lastResort: undefined } };
 }
 
+/** Warns that a backup RealServer has a server in common with a regular one. */
 export function warnOfSharedBackup(backup: RealServerResource, other: RealServerResource): ObjectProblem {
   return {
     object: objectRefOf(backup),

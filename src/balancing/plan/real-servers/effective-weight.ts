@@ -39,28 +39,32 @@ export function areWeightsShared(scheduler: string): boolean {
   return schedulerTraits(scheduler)?.tableSize !== undefined;
 }
 
-/** Rounds of at most this many buckets leave less than 7 % of the table unevenly shared. */
+/**
+ * A round is one pass over all servers while `sh` fills its table. Rounds of at most this many buckets leave less than
+ * 7 % of the table unevenly shared.
+ */
 const maxSmallRound = 16;
 
 function bucketWeights(weights: readonly number[], buckets: number): readonly number[] {
   const divisor = weights.reduce(greatestCommonDivisor, 0);
   if (divisor === 0) return weights;
   const reduced = weights.map((weight) => weight / divisor);
-  const round = reduced.reduce((sum, weight) => sum + Math.max(weight, 1), 0);
+  const bucketsPerRound = reduced.reduce((sum, weight) => sum + Math.max(weight, 1), 0);
   const isEqual = reduced.every((weight) => weight <= 1);
-  const isEven = round <= maxSmallRound || (round <= buckets && buckets % round === 0);
-  return isEqual || isEven ? reduced : shareOut(weights, buckets);
+  const isEven =
+    bucketsPerRound <= maxSmallRound || (bucketsPerRound <= buckets && buckets % bucketsPerRound === 0);
+  return isEqual || isEven ? reduced : distributeBuckets(weights, buckets);
 }
 
 /**
  * Distributes `total` in proportion to the weights by largest remainder, at least 1 for each server with a weight. With
  * more servers than buckets each gets 1; the kernel has no finer division.
  */
-function shareOut(weights: readonly number[], total: number): readonly number[] {
-  const positive = weights.filter((weight) => weight > 0).length;
-  const zero = weights.length - positive;
+function distributeBuckets(weights: readonly number[], total: number): readonly number[] {
+  const positiveCount = weights.filter((weight) => weight > 0).length;
+  const zeroCount = weights.length - positiveCount;
   // Each server gets one bucket, and the others are distributed as closely to the weights as possible.
-  const available = Math.max(total - zero, positive);
+  const available = Math.max(total - zeroCount, positiveCount);
   const sum = weights.reduce((left, right) => left + right, 0);
   const exact = weights.map((weight) => (weight * available) / sum);
   const shares = exact.map((share, index) =>

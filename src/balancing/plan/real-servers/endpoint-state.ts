@@ -89,8 +89,9 @@ export function stateOnNode(
 }
 
 /**
- * Only the endpoints of the lowest rank get new clients. Directors stop at the last resorts (`enterLastResorts`). The
- * L7 switch also falls back to drained pods and those of drained nodes, because its alternative is a 503.
+ * Ranks an endpoint: 0 if it serves, 1 for a last resort, and 2 if a user has drained it or its node. Only the
+ * endpoints of the lowest rank get new clients. Directors use no rank beyond 1 (`activateLastResorts`). The L7 switch
+ * also falls back to rank 2, because its alternative is a 503.
  * @returns undefined if the endpoint cannot respond
  */
 export function rankOfState({ phase, isLastResort, reason }: ServingState): number | undefined {

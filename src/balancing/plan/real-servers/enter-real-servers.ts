@@ -33,7 +33,7 @@ interface Candidate {
  *
  * @returns the RealServer objects that are served, at least in part.
  */
-export function enterRealServers(
+export function addRealServers(
   plan: VirtualServicePlan,
   { realServers, slices }: RealServerGroup,
   rules: RealServerRules,
@@ -47,9 +47,10 @@ export function enterRealServers(
   const backups = new Set(
     realServers.flatMap(({ metadata, spec }) => (spec.backup === true ? metadata.name : [])),
   );
-  const tiers = Map.groupBy(slices, ({ spec }) => backups.has(spec.realServerName));
+  const slicesByIsBackup = Map.groupBy(slices, ({ spec }) => backups.has(spec.realServerName));
+  // Backups and regular servers get names for their target ports separately.
   const slicesOf = Map.groupBy(
-    [...tiers.values()].flatMap((tier) => nameTargetPorts(plan, realServers, tier, rejections)),
+    [...slicesByIsBackup.values()].flatMap((tier) => nameTargetPorts(plan, realServers, tier, rejections)),
     ({ spec }) => spec.realServerName,
   );
   for (const resource of realServers) {
@@ -105,14 +106,14 @@ export function enterRealServers(
     });
   }
   for (const [backup, other] of sharedBackups) rejections.warn(warnOfSharedBackup(backup, other));
-  const entered = new Set(
+  const realServersInUse = new Set(
     [...winnersByService.values()]
       .flatMap((winners) => [...winners.values()])
       .map(({ resource }) => resource),
   );
   return realServers.filter((resource) => {
     const findings = problemsOf.get(resource) ?? [];
-    const isBadVersion = !rules.hasCluster && !entered.has(resource);
+    const isBadVersion = !rules.hasCluster && !realServersInUse.has(resource);
     return reportProblems(resource, isBadVersion ? findings.map(asObjectProblem) : findings, rejections);
   });
 }
@@ -126,7 +127,10 @@ function asObjectProblem({ endpoint: _all, ...finding }: ObjectProblem): ObjectP
   return finding;
 }
 
-/** Orders serving, backup and draining servers, then by age of the RealServer, then by slice name for a stable order. */
+/**
+ * Orders competing entries for one server: serving before backup before draining, then by age of the RealServer, then
+ * by slice name for a stable order.
+ */
 function compareCandidates(a: Candidate, b: Candidate): number {
   return (
     rankOf(a.entry) - rankOf(b.entry) ||
@@ -150,7 +154,7 @@ function reportProblems(
   rejections: RejectionList,
 ): boolean {
   const reported = new Set<string>();
-  let more = 0;
+  let unreportedCount = 0;
   let isServed = true;
   for (const finding of findings) {
     // The same finding recurs for every port and every slice.
@@ -158,15 +162,15 @@ function reportProblems(
     if (reported.has(text)) continue;
     isServed &&= finding.endpoint !== undefined;
     if (reported.size < maxEndpointRejections) rejections.reject(finding);
-    else more++;
+    else unreportedCount++;
     reported.add(text);
   }
-  if (more > 0) {
+  if (unreportedCount > 0) {
     rejections.warn({
       object: objectRefOf(resource),
       path: ['spec'],
       reason: 'MoreEndpointsRefused',
-      message: `${more} more endpoints of this RealServer are refused.`,
+      message: `${unreportedCount} more endpoints of this RealServer are refused.`,
     });
   }
   return isServed;

@@ -37,10 +37,10 @@ export function limitServerEntries(
   caches: Caches,
 ): Groups {
   if (caches.sum(upperBound, groups) <= maxServerEntries) return groups;
-  const byName = caches.map(demandOf, groups, { hasSlices });
-  const total = caches.sum(countEntries, byName);
+  const demandsByName = caches.map(demandOf, groups, { hasSlices });
+  const total = caches.sum(countEntries, demandsByName);
   if (total <= maxServerEntries) return groups;
-  const demands = [...byName.values()];
+  const demands = [...demandsByName.values()];
   const limit = Math.max(maxServerEntries, entriesBefore);
   const namespaces = [...Map.groupBy(demands, ({ plan }) => plan.owner.namespace).values()];
   const totals = namespaces.map((namespaceDemands) => sum(namespaceDemands.map(({ entries }) => entries)));
@@ -84,11 +84,11 @@ function upperBound({ plan, realServers, slices }: ServiceGroup): number {
 
 /** Returns the largest share with which all demands, each cut down to it, fit into the capacity. */
 function fairShare(demands: readonly number[], capacity: number): number {
-  let left = capacity;
+  let remainingCapacity = capacity;
   for (const [index, demand] of demands.toSorted((a, b) => a - b).entries()) {
-    const share = Math.floor(left / (demands.length - index));
+    const share = Math.floor(remainingCapacity / (demands.length - index));
     if (demand > share) return share;
-    left -= demand;
+    remainingCapacity -= demand;
   }
   return Infinity;
 }
@@ -120,8 +120,10 @@ function demandOf(
   _name: string,
   { hasSlices }: { readonly hasSlices: boolean },
 ): Demand {
-  const whole = hasSlices ? group : { ...group, slices: staticSlices(group.realServers, plan.resource.spec) };
-  const members = membersOf(plan, whole).toSorted((a, b) => compareByAge(a.resource, b.resource));
+  const groupWithSlices = hasSlices
+    ? group
+    : { ...group, slices: staticSlices(group.realServers, plan.resource.spec) };
+  const members = membersOf(plan, groupWithSlices).toSorted((a, b) => compareByAge(a.resource, b.resource));
   return { plan, members, entries: sum(members.map(({ entries }) => entries)) };
 }
 
@@ -130,6 +132,7 @@ function membersOf(
   group: RealServerGroup,
 ): readonly RealServerDemand[] {
   const slicesOf = Map.groupBy(group.slices, ({ spec }) => spec.realServerName);
+  // The number of kernel services, by IP family and port name. The empty name counts all ports.
   const counts = new Map<string, number>();
   const count = (key: string) => counts.set(key, (counts.get(key) ?? 0) + 1);
   for (const { family, ports } of services) {
@@ -142,19 +145,19 @@ function membersOf(
       compareText(a.metadata.name, b.metadata.name),
     );
     const addresses = slices.flatMap(({ spec }) => spec.endpoints.map(({ address }) => address));
-    const servicesOf = (family: IpFamily) => counts.get(`${family} ${virtualServiceRef?.port ?? ''}`) ?? 0;
-    const all = servicesOf('IPv4') + servicesOf('IPv6');
+    const countServices = (family: IpFamily) => counts.get(`${family} ${virtualServiceRef?.port ?? ''}`) ?? 0;
+    const allServices = countServices('IPv4') + countServices('IPv6');
     // Under TUN, servers of one family join the services of both.
     const joinsAll =
       (forwarding ?? virtualService.spec.forwarding).method === 'TUN' &&
       new Set(addresses.map(ipFamily)).size === 1;
-    const entriesOf = (address: IpAddress) => (joinsAll ? all : servicesOf(ipFamily(address)));
+    const entriesOf = (address: IpAddress) => (joinsAll ? allServices : countServices(ipFamily(address)));
     return {
       resource,
       slices,
       addresses,
       entriesOf,
-      entries: refuse === undefined ? sum(addresses.map(entriesOf)) : all,
+      entries: refuse === undefined ? sum(addresses.map(entriesOf)) : allServices,
     };
   });
 }
@@ -171,25 +174,27 @@ function cutGroup(
 ): ServiceGroup {
   const realServers: RealServerResource[] = [];
   const slices: RealServerSliceResource[] = [];
-  let left = share;
+  let remainingEntries = share;
   for (const member of demand.members) {
     const { resource, addresses, entries } = member;
-    const isWhole = entries <= Math.max(0, left);
-    const fitting = isWhole
+    const isWhole = entries <= Math.max(0, remainingEntries);
+    const fittingCount = isWhole
       ? addresses.length
       : Math.max(
           0,
-          addresses.findIndex((address) => (left -= member.entriesOf(address)) < 0),
+          addresses.findIndex((address) => (remainingEntries -= member.entriesOf(address)) < 0),
         );
-    left = isWhole ? left - entries : 0;
-    if (isWhole || fitting > 0) realServers.push(resource);
-    append(slices, firstEndpoints(member.slices, fitting));
+    remainingEntries = isWhole ? remainingEntries - entries : 0;
+    if (isWhole || fittingCount > 0) realServers.push(resource);
+    append(slices, firstEndpoints(member.slices, fittingCount));
     if (isWhole) continue;
     const served =
-      fitting === 0 ? 'It is not served' : `Only ${fitting} of its ${addresses.length} servers are served`;
+      fittingCount === 0
+        ? 'It is not served'
+        : `Only ${fittingCount} of its ${addresses.length} servers are served`;
     // Without a cluster, the error names no endpoint, so that the whole object falls back to its last accepted version.
     // Slices have no such version, so there only the excess endpoints are rejected.
-    const endpoint = hasSlices && fitting > 0 ? addresses[fitting] : undefined;
+    const endpoint = hasSlices && fittingCount > 0 ? addresses[fittingCount] : undefined;
     const finding = { object: objectRefOf(resource), path: ['spec'], reason: 'TooManyEntries' } as const;
     rejections.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
   }
@@ -202,10 +207,10 @@ function firstEndpoints(
   slices: readonly RealServerSliceResource[],
   count: number,
 ): readonly RealServerSliceResource[] {
-  let left = count;
+  let remainingCount = count;
   return slices.flatMap((slice) => {
-    const endpoints = slice.spec.endpoints.slice(0, left);
-    left -= endpoints.length;
+    const endpoints = slice.spec.endpoints.slice(0, remainingCount);
+    remainingCount -= endpoints.length;
     return endpoints.length === 0 ? [] : { ...slice, spec: { ...slice.spec, endpoints } };
   });
 }

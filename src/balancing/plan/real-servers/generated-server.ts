@@ -6,7 +6,7 @@ import type { RealServerResource } from '#api';
  * made a mistake, and a lasting cause is reported for the VirtualService. The name decides, because directors do not
  * keep the owner references of objects.
  */
-export function isGenerated({ metadata, spec }: RealServerResource): boolean {
+export function isGatewayServer({ metadata, spec }: RealServerResource): boolean {
   const { name = '', port } = spec.virtualServiceRef ?? {};
   return name.endsWith('.gateway') && metadata.name.startsWith(`${name}.${port}.`);
 }

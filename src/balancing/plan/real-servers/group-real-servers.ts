@@ -8,7 +8,7 @@ import {
 import { emptyMap, isSameList, objectKey, type Caches } from '#base';
 import type { RealServerGroup } from './enter-real-servers.ts';
 import type { ObjectProblem, PlanInput, Rejection, VirtualServicePlan } from '../types.ts';
-import { isGenerated } from './generated-server.ts';
+import { isGatewayServer } from './generated-server.ts';
 
 /** An accepted VirtualService with its RealServers. */
 export interface ServiceGroup extends RealServerGroup {
@@ -31,18 +31,23 @@ export function groupRealServers(
   input: PlanInput,
   caches: Caches,
 ): RealServerGroups {
-  const { virtualServices, pendingVirtualServices, unreadableVirtualServices: unreadable = [] } = input;
+  const {
+    virtualServices,
+    pendingVirtualServices,
+    unreadableVirtualServices: unreadableServices = [],
+  } = input;
   const servers = caches.map(sortServers, caches.group(virtualServiceKeyOf, input.realServers), {
     order: input.serverOrder,
   });
   const slices = caches.group(serviceOfSlice, input.realServerSlices ?? emptyMap);
+  // RealServers without a served VirtualService are orphans, unless that VirtualService still awaits the controller.
   const orphans = caches.join(unlessPending, [
     caches.join(unlessServed, [servers, plans]),
     pendingVirtualServices,
   ]);
   return {
     groups: caches.join(withPlan, [plans, caches.join(withSlices, [servers, slices])]),
-    unmatched: caches.join(rejectOrphans, [orphans, virtualServices], { unreadable }),
+    unmatched: caches.join(rejectOrphans, [orphans, virtualServices], { unreadable: unreadableServices }),
   };
 }
 
@@ -93,7 +98,7 @@ function rejectOrphans(
   { unreadable }: { readonly unreadable: readonly string[] },
 ): readonly Rejection[] | undefined {
   return servers
-    ?.filter((resource) => !isGenerated(resource))
+    ?.filter((resource) => !isGatewayServer(resource))
     .map((resource) => {
       const exists = service !== undefined || unreadable.includes(virtualServiceKeyOf(resource) ?? '');
       const name = resource.spec.virtualServiceRef?.name ?? '';

@@ -2,7 +2,7 @@ import type { RealServerResource, RealServerSliceResource, VirtualPort } from '#
 import { isEqualJson } from '#base';
 import type { RejectionList } from '../rejections.ts';
 import type { VirtualServicePlan } from '../types.ts';
-import { isGenerated } from './generated-server.ts';
+import { isGatewayServer } from './generated-server.ts';
 
 /**
  * Assigns nameless target ports to virtual ports. A target port needs no name while the VirtualService has one port,
@@ -18,38 +18,38 @@ export function nameTargetPorts(
 ): readonly RealServerSliceResource[] {
   if (spec.ports.length === 1 || !slices.some(isNameless)) return slices;
   const owners = new Map(realServers.map((realServer) => [realServer.metadata.name, realServer]));
-  const chosenBy = (slice: RealServerSliceResource): string | undefined =>
+  const referencedPortOf = (slice: RealServerSliceResource): string | undefined =>
     owners.get(slice.spec.realServerName)?.spec.virtualServiceRef?.port;
   const isAmbiguous = (slice: RealServerSliceResource): boolean =>
-    isNameless(slice) && chosenBy(slice) === undefined;
+    isNameless(slice) && referencedPortOf(slice) === undefined;
   if (!slices.some(isAmbiguous)) return slices;
   const serves = (slice: RealServerSliceResource, { name }: VirtualPort): boolean =>
-    (chosenBy(slice) ?? name) === name &&
+    (referencedPortOf(slice) ?? name) === name &&
     (slice.spec.ports.length === 0 ||
       slice.spec.ports.some((targetPort) => (targetPort.name ?? name) === name));
-  const unserved = spec.ports.filter((port) =>
+  const unservedPorts = spec.ports.filter((port) =>
     slices.every((slice) => isAmbiguous(slice) || !serves(slice, port)),
   );
-  const assignable = spec.ports.filter(
-    (virtual) => virtual.port === originalPort || unserved.includes(virtual),
+  const assignablePorts = spec.ports.filter(
+    (virtual) => virtual.port === originalPort || unservedPorts.includes(virtual),
   );
   const messages = new Set<string>();
   const named = slices.map((slice) => {
     const [server, port] = [owners.get(slice.spec.realServerName), slice.spec.ports[0]?.port];
-    if (server === undefined || port === undefined || !isAmbiguous(slice) || isGenerated(server))
+    if (server === undefined || port === undefined || !isAmbiguous(slice) || isGatewayServer(server))
       return slice;
-    const translates = (server.spec.forwarding ?? spec.forwarding).method === 'NAT';
+    const isNat = (server.spec.forwarding ?? spec.forwarding).method === 'NAT';
     const hasSameTarget = ({ name }: VirtualPort): boolean =>
       slices.some((other) =>
         other.spec.ports.some((targetPort) => targetPort.name === name && targetPort.port === port),
       );
     const choose = (preferred: readonly VirtualPort[]): readonly VirtualPort[] =>
       (preferred.length > 0 ? preferred : spec.ports.filter(hasSameTarget)).filter(
-        (virtual) => virtual.port === port || (translates && virtual.endPort === undefined),
+        (virtual) => virtual.port === port || (isNat && virtual.endPort === undefined),
       );
-    const ports = choose(assignable).map(({ name }) => ({ name, port }));
+    const ports = choose(assignablePorts).map(({ name }) => ({ name, port }));
     if (ports.length === 0) return slice;
-    const afterReinstall = isEqualJson(choose(assignable), choose(unserved))
+    const afterReinstall = isEqualJson(choose(assignablePorts), choose(unservedPorts))
       ? ''
       : ` Port ${originalPort} was the only port once. A director that has not seen that, as after a reinstall, would choose other ports or none.`;
     messages.add(

@@ -14,13 +14,14 @@ export function isDeliveredToNodes({ forwarding }: Pick<VirtualServiceSpec, 'for
 
 interface NodeRules {
   readonly nodes: ClusterFacts['nodes'];
+  /** For each director, the addresses at which its pods are reached without passing its IPVS again. */
   readonly nodePaths: NodePaths | undefined;
   readonly isOnLink: (ip: IpAddress) => boolean;
   readonly ownAddresses: ReadonlySet<string>;
 }
 
 /** Where packets for an endpoint go. */
-export interface Destination {
+export interface EndpointTarget {
   /** The real server address in IPVS. */
   readonly rip: IpAddress;
   /** The host that health checks probe. */
@@ -29,12 +30,12 @@ export interface Destination {
   readonly isDirect?: boolean | undefined;
 }
 
-/** Where a director reaches the node of an endpoint. */
+/** Returns where a director reaches the node of an endpoint, or why it cannot. */
 export function findNode(
   { address, nodeName = '' }: Endpoint,
   method: ForwardingMethod,
   { nodes = {}, nodePaths, isOnLink, ownAddresses }: NodeRules,
-): Destination | Pick<Rejection, 'reason' | 'message'> {
+): EndpointTarget | Pick<Rejection, 'reason' | 'message'> {
   const reject = (reason: Reason, message: string) => ({ reason, message: `${address} ${message}` });
   const node = Object.hasOwn(nodes, nodeName) ? nodes[nodeName] : undefined;
   if (node === undefined) {
@@ -82,7 +83,7 @@ export function withDirectRouting(server: DesiredRealServer): DesiredRealServer 
 }
 
 /** Merges the real servers of a node's endpoints into one real server for the node. */
-export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredRealServer {
+export function mergeNodeEndpoints(endpoints: readonly DesiredRealServer[]): DesiredRealServer {
   const serving = endpoints.filter(({ intent }) => intent === 'Serving');
   const first = serving[0] ?? endpoints.find(({ intent }) => intent === 'Unready') ?? endpoints[0];
   if (first === undefined) throw new Error('a node has endpoints');
@@ -96,6 +97,7 @@ export function joinOnNode(endpoints: readonly DesiredRealServer[]): DesiredReal
       members: serving.length,
     };
   }
+  // No endpoint serves. `lastResort` is the config with which an endpoint serves anyway while no other server does.
   const lastResorts = endpoints.flatMap(({ lastResort }) => lastResort ?? []);
   const deadlines = endpoints.map(({ drainDeadlineMs }) => drainDeadlineMs ?? Infinity);
   const deadlineMs = Math.max(...deadlines);

@@ -8,6 +8,7 @@ export interface JoinedPort {
   readonly port: number;
 }
 
+/** The matched ports of a RealServer, or why they are rejected (`refused`). */
 export type PortJoin =
   | { readonly kind: 'joined'; readonly ports: readonly JoinedPort[] }
   | { readonly kind: 'refused'; readonly problem: FieldProblem };
@@ -76,13 +77,13 @@ export function joinPortsTogether(
   }
   if (joined.every(({ virtual, port }) => virtual.port === port)) return { port: 0 };
   const ports = new Set(joined.map(({ port }) => port));
-  const [only] = ports;
+  const [onlyPort] = ports;
   if (
     ports.size === 1 &&
-    only !== undefined &&
+    onlyPort !== undefined &&
     joined.every(({ virtual }) => virtual.endPort === undefined)
   ) {
-    return { port: only };
+    return { port: onlyPort };
   }
   const message =
     'Several virtual ports are mapped to several other ports, which one service for all ports cannot do; ' +

@@ -10,9 +10,9 @@ import {
 } from '#api';
 import { formatRealServerKey } from '#ipvs/pure';
 import { realServerNeedsCluster } from '../needs-cluster.ts';
-import { isGenerated } from './generated-server.ts';
+import { isGatewayServer } from './generated-server.ts';
 import { mayProbeNode, warnOfNodeCheck } from './node-checks.ts';
-import { findNode, isDeliveredToNodes, joinOnNode, type Destination } from './node-delivery.ts';
+import { findNode, isDeliveredToNodes, mergeNodeEndpoints, type EndpointTarget } from './node-delivery.ts';
 import { joinPorts, joinPortsTogether, portNotFoundMessage, type JoinedPort } from './port-join.ts';
 import { checkMessage, checkProblemOnHost } from '../checks/server-check.ts';
 import { validateRefusingServer, refusingEntries } from './refusing-server.ts';
@@ -68,6 +68,7 @@ export function joinRealServer(
     (rules.hasCluster ? undefined : realServerNeedsCluster(resource)) ??
     rejectVirtualPort(context) ??
     rejectNamedPort(context) ??
+    // A RealServer with `refuse` has no servers, and makes the director refuse a share of the clients.
     (resource.spec.refuse === undefined
       ? (rejectOwnCheck(context) ?? rejectThroughNat(context))
       : validateRefusingServer(context));
@@ -76,7 +77,7 @@ export function joinRealServer(
   const isReported = ({ reason }: ObjectProblem): boolean =>
     reason === 'PodOnOtherNode'
       ? rules.nodeName === undefined
-      : reason !== 'PortNotFound' || !isGenerated(resource);
+      : reason !== 'PortNotFound' || !isGatewayServer(resource);
   if (rejection !== undefined) return { entries: [], problems: [rejection].filter(isReported) };
   if (resource.spec.refuse !== undefined) return { entries: refusingEntries(context), problems: [] };
   const problems: ObjectProblem[] = [];
@@ -86,16 +87,19 @@ export function joinRealServer(
     problems.push(...admission.findings.filter(isReported));
     if (admission.admitted !== undefined) admitted.push(admission.admitted);
   }
-  const isUnchecked =
+  const isNodeCheckForbidden =
     context.isToNodes &&
     admitted.some(({ endpoints }) =>
       endpoints.some(({ endpoint, host }) => !mayProbeNode(endpoint, host, context)),
     );
-  if (!isUnchecked) return { entries: enterServices(admitted, context), problems };
-  const entries = enterServices(admitted, { ...context, healthCheck: undefined });
+  if (!isNodeCheckForbidden) return { entries: buildEntries(admitted, context), problems };
+  const entries = buildEntries(admitted, { ...context, healthCheck: undefined });
   return { entries, problems, warning: warnOfNodeCheck(context) };
 }
 
+/**
+ * Rejects a `virtualServiceRef.port` that the VirtualService lacks, or that `portGrouping: Together` does not allow.
+ */
 function rejectVirtualPort(context: JoinContext): ObjectProblem | undefined {
   const { resource, owner, virtualService } = context;
   const port = resource.spec.virtualServiceRef?.port;
@@ -120,7 +124,7 @@ function rejectNamedPort(context: JoinContext): ObjectProblem | undefined {
 }
 
 /** An endpoint, and where its packets go: to itself or to its node. */
-interface EndpointWithDestination extends Destination {
+interface EndpointWithDestination extends EndpointTarget {
   readonly endpoint: Endpoint;
 }
 
@@ -133,7 +137,10 @@ interface AdmittedSlice {
   readonly endpoints: readonly EndpointWithDestination[];
 }
 
-/** Validates addresses before ports, because a forbidden address is the more important error. */
+/**
+ * Selects the endpoints of a slice that may serve, and matches its ports with the virtual ports. Addresses are
+ * validated before ports, because a forbidden address is the more important error.
+ */
 function admitSlice(
   slice: RealServerSliceResource,
   context: JoinContext,
@@ -173,7 +180,7 @@ function admitSlice(
   if (together !== undefined && 'problem' in together) return reject(together.problem);
   const togetherPort = together?.port;
 
-  const allowed = endpoints.filter(({ endpoint: { address }, host }) => {
+  const allowedEndpoints = endpoints.filter(({ endpoint: { address }, host }) => {
     const finding =
       // With `deliverTo: Node`, the ports need no check: a node does not have the VIP, so its own programs get none of
       // these packets.
@@ -183,7 +190,7 @@ function admitSlice(
       findings.push({ object: owner, endpoint: address, reason: 'ControlPort', ...finding });
     return finding === undefined;
   });
-  return { admitted: { slice, ports, togetherPort, endpoints: allowed }, findings };
+  return { admitted: { slice, ports, togetherPort, endpoints: allowedEndpoints }, findings };
 }
 
 /** The field of the RealServer that led to an endpoint. */
@@ -202,7 +209,10 @@ function rejectOwnCheck({ resource, owner, rules }: JoinContext): ObjectProblem 
   return { object: owner, path, reason: 'HealthCheckInvalid', message: checkMessage(path, problem.message) };
 }
 
-/** Under NAT a real server never sees the VIP, so a probe through the VIP would test nothing more. */
+/**
+ * Rejects a check through the VIP for NAT servers. Under NAT a real server never sees the VIP, so such a probe would
+ * test nothing more.
+ */
 function rejectThroughNat({
   resource,
   owner,
@@ -224,17 +234,19 @@ function rejectThroughNat({
 }
 
 /**
- * A check may use only ports that a RealServer could send clients to, so it reveals nothing new about the network to
- * its author.
+ * Rejects a check of a control port, such as that of SSH or the kubelet. A check may use only ports that a RealServer
+ * could send clients to, so it reveals nothing new about the network to its author.
  */
 function validateHealthCheckPort(
   ip: IpAddress,
   { resource, healthCheck, virtualService, rules: { policy, pools } }: JoinContext,
 ): Pick<ObjectProblem, 'path' | 'message'> | undefined {
   const port = healthCheck?.port;
-  const allowed = pools.allowedControlPorts(resource.metadata.namespace, ip);
+  const allowedControlPorts = pools.allowedControlPorts(resource.metadata.namespace, ip);
   const rejection =
-    port === undefined ? undefined : policy.checkRealServerPort(ip, port, port, virtualService.vips, allowed);
+    port === undefined
+      ? undefined
+      : policy.checkRealServerPort(ip, port, port, virtualService.vips, allowedControlPorts);
   if (rejection === undefined) return undefined;
   const isOwn = resource.spec.healthCheck !== undefined;
   return {
@@ -287,11 +299,17 @@ function validateServerPorts(
   { resource, virtualService, method, rules }: JoinContext,
 ): Pick<ObjectProblem, 'path' | 'reason' | 'message'> | undefined {
   const { policy, pools } = rules;
-  const allowed = pools.allowedControlPorts(resource.metadata.namespace, ip);
+  const allowedControlPorts = pools.allowedControlPorts(resource.metadata.namespace, ip);
   for (const { virtual, port } of ports) {
     const first = togetherPort === undefined || togetherPort === 0 ? port : togetherPort;
     const length = (virtual.endPort ?? virtual.port) - virtual.port;
-    const rejection = policy.checkRealServerPort(ip, first, first + length, virtualService.vips, allowed);
+    const rejection = policy.checkRealServerPort(
+      ip,
+      first,
+      first + length,
+      virtualService.vips,
+      allowedControlPorts,
+    );
     if (rejection !== undefined) {
       const message = `${ip} ${rejection.why}; it cannot be served through a virtual address, unless an AddressPool lists it in allowedControlPorts.`;
       return { path: ['spec', 'ports'], reason: 'ControlPort', message };
@@ -302,7 +320,8 @@ function validateServerPorts(
   return undefined;
 }
 
-function enterServices(admitted: readonly AdmittedSlice[], context: JoinContext): readonly RealServerEntry[] {
+/** Builds an entry for each admitted endpoint in each kernel service that it serves. */
+function buildEntries(admitted: readonly AdmittedSlice[], context: JoinContext): readonly RealServerEntry[] {
   const { virtualService, method, isToNodes } = context;
   const entries: RealServerEntry[] = [];
   const servers = new ServerMaker(context);
@@ -330,16 +349,16 @@ function enterServices(admitted: readonly AdmittedSlice[], context: JoinContext)
       }
     }
   }
-  const joined = isToNodes ? joinOnNodes(entries) : entries;
+  const joined = isToNodes ? mergeEntriesByNode(entries) : entries;
   return context.resource.spec.backup === true ? joined.map(asBackup) : joined;
 }
 
 /** Merges the entries that have the same node in the same service. */
-function joinOnNodes(entries: readonly RealServerEntry[]): RealServerEntry[] {
+function mergeEntriesByNode(entries: readonly RealServerEntry[]): RealServerEntry[] {
   const nodes = Map.groupBy(entries, ({ service, key }) => `${service.key} ${key}`);
   return [...nodes.values()].flatMap((list) => {
     const [first] = list;
-    const realServer = joinOnNode(list.map((entry) => entry.realServer));
+    const realServer = mergeNodeEndpoints(list.map((entry) => entry.realServer));
     return first === undefined ? [] : [{ ...first, realServer }];
   });
 }

@@ -9,7 +9,10 @@ import { servedPorts, ServerMaker, type JoinContext, type RealServerEntry } from
  */
 const refusingPort = 1;
 
-/** A refusing server has no connections, so a scheduler that counts them would send it nearly all clients. */
+/**
+ * Rejects `refuse` under a scheduler that counts connections. A refusing server has none, so it would get nearly all
+ * clients.
+ */
 export function validateRefusingServer({ owner, virtualService }: JoinContext): ObjectProblem | undefined {
   const { scheduler } = virtualService.resource.spec;
   if (hasFixedShares(scheduler)) return undefined;

@@ -24,7 +24,7 @@ import type {
   VirtualServicePlan,
 } from '../types.ts';
 import { effectiveWeightOf } from './effective-weight.ts';
-import { withDirectRouting, type Destination } from './node-delivery.ts';
+import { withDirectRouting, type EndpointTarget } from './node-delivery.ts';
 import { forwardingConfig } from './server-config.ts';
 
 /** What is known of the host, the cluster and the pools, for validating and building real servers. */
@@ -37,6 +37,7 @@ export interface RealServerRules {
   readonly nodePorts: { has(key: string): boolean };
   readonly caches: Caches;
   readonly hasCluster: boolean;
+  /** The names of the check scripts that the director's configuration defines. */
   readonly scripts?: DirectorFacts['scripts'];
   /** Addresses of the host itself. */
   readonly ownAddresses: ReadonlySet<string>;
@@ -48,6 +49,9 @@ export interface RealServerRules {
   readonly nodes: ClusterFacts['nodes'];
   readonly podCidrs: readonly Cidr[];
   readonly nodeAddresses: ReadonlySet<string>;
+  /**
+   * For each director, the addresses at which its pods are reached without passing its IPVS again (`deliverTo: Node`).
+   */
   readonly nodePaths: NodePaths | undefined;
   /** Whether an address is reachable without a router. */
   readonly isOnLink: (ip: IpAddress) => boolean;
@@ -84,8 +88,11 @@ export function servedPorts({ resource, virtualService }: JoinContext): readonly
   return name === undefined ? ports : ports.filter((virtual) => virtual.name === name);
 }
 
-/** The target of the health check. */
-interface CheckTarget extends Partial<Omit<Destination, 'rip'>> {
+/**
+ * What the health check of a server needs: its port and the VIP. With `deliverTo: Node`, also the node to probe
+ * (`host`), and whether it is reached by DR (`isDirect`).
+ */
+interface CheckTarget extends Partial<Omit<EndpointTarget, 'rip'>> {
   readonly port: number;
   readonly vip: IpAddress;
 }
@@ -141,14 +148,18 @@ export class ServerMaker {
   }
 
   #config(weight: number): RealServerConfig {
-    const known = this.#configs.get(weight);
-    if (known !== undefined) return known;
+    const cachedConfig = this.#configs.get(weight);
+    if (cachedConfig !== undefined) return cachedConfig;
     const config = realServerConfig(this.#context, weight);
     this.#configs.set(weight, config);
     return config;
   }
 }
 
+/**
+ * Returns why a draining endpoint gets no clients, which decides what happens to its connections. Only a terminating
+ * pod has a deadline.
+ */
 function intentOfDraining(
   { notReady, deadline }: Endpoint,
   isDrained: boolean,
@@ -173,6 +184,10 @@ function usesAdvisedWeights({ resource, virtualService, rules }: JoinContext): b
   return rules.hasCluster && resource.spec.backup !== true && hasAdvisedWeights(virtualService.resource.spec);
 }
 
+/**
+ * Whether the servers of the RealServer divide its weight among them. With weights from load, that holds only if the
+ * policy fixes the share of each group.
+ */
 function hasGroupWeight({ resource, virtualService }: JoinContext, isAdvised: boolean): boolean {
   return resource.spec.weightOf === 'Group' && (!isAdvised || fixesGroupShares(virtualService.resource.spec));
 }

@@ -20,7 +20,8 @@ export interface ServerRejection {
   readonly why: string;
   /**
    * If set, an endpoint that is already in a slice stays there, and each director decides whether to keep serving it.
-   * That applies to rules that an earlier release lacked, and while a pool is unreadable.
+   * That applies to rules that an earlier release lacked, and while an AddressPool is unreadable and might allow the
+   * address.
    */
   readonly exemptsServed?: boolean;
 }
@@ -67,10 +68,12 @@ export function rejectServer(
   { policy, pools, vips, lacksAddressPools = false }: ServerRules,
   pods?: PodsByAddress,
 ): ServerRejection | undefined {
-  const allowed = pools.allowedControlPorts(namespace, address);
+  const allowedControlPorts = pools.allowedControlPorts(namespace, address);
+  // A pool that allows control ports (SSH, the API server and the like) on an address also lets it be that of the API
+  // server.
   const rejection = policy.checkRealServer(
     address,
-    isPod ? 'Pod' : allowed.length > 0 ? 'ControlPlane' : 'Static',
+    isPod ? 'Pod' : allowedControlPorts.length > 0 ? 'ControlPlane' : 'Static',
   );
   if (rejection !== undefined) return rejection;
   // The address of a node is a loop only on the ports of its services, which `findLoop` knows.
@@ -85,11 +88,17 @@ export function rejectServer(
           exemptsServed: lacksAddressPools,
         },
     ...ports.map(({ port, endPort }) =>
-      policy.checkRealServerPort(address, port, endPort, listIfOpenToHost(address, pools), allowed),
+      policy.checkRealServerPort(
+        address,
+        port,
+        endPort,
+        listIfOpenToHost(address, pools),
+        allowedControlPorts,
+      ),
     ),
     isPod ? undefined : rejectForeignPod(address, namespace, pods),
   ];
-  // A rejection without an exemption comes first.
+  // A rejection without `exemptsServed` comes first, because it also removes an endpoint that is already served.
   return (
     rejections.find((candidate) => candidate && candidate.exemptsServed !== true) ??
     rejections.find((candidate) => candidate)
@@ -141,6 +150,7 @@ function rejectForeignPod(
 /** The reason used when an EndpointSlice names a pod that does not exist or has another address. */
 export const podNotConfirmed = 'PodNotConfirmed';
 
+/** An endpoint of an EndpointSlice, with the object that its `targetRef` names. */
 interface ClaimingEndpoint {
   readonly address: IpAddress;
   readonly target:

@@ -16,6 +16,7 @@ export function findLocalNode(plan: VirtualServicePlan, rules: RealServerRules):
   return rules.nodeName ?? findNodeOf(serviceOnNode.vip, rules.nodes);
 }
 
+/** Rejects what cannot serve on a node's address: DR and TUN, and without SNAT the pods of other nodes. */
 export function rejectEndpointOnNode(endpoint: Endpoint, context: JoinContext): Problem | undefined {
   const { virtualService, method, localNode } = context;
   const serviceOnNode =
@@ -37,8 +38,8 @@ export function findLoop(
   { pools, nodePorts }: RealServerRules,
 ): string | undefined {
   if (!pools.nodeAddresses.includes(vip)) return undefined;
-  const taken = Array.from({ length: endPort - first + 1 }, (_, index) =>
+  const loopingServiceKey = Array.from({ length: endPort - first + 1 }, (_, index) =>
     formatVirtualServiceKey({ kind: 'address', protocol, vip, port: (port || first) + index }),
   ).find((key) => nodePorts.has(key));
-  return taken && `${taken} is a virtual service; a server there would be a loop.`;
+  return loopingServiceKey && `${loopingServiceKey} is a virtual service; a server there would be a loop.`;
 }

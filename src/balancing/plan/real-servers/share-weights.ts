@@ -3,8 +3,9 @@ import { areWeightsShared, toSchedulerWeights } from './effective-weight.ts';
 import type { DesiredRealServer } from '../types.ts';
 
 /**
- * Sets the weights that depend on the other real servers of the service: those of RealServers with `weightOf: Group`,
- * and all weights under schedulers with a fixed-size table. Servers with weight 0 are left out.
+ * Sets the weights that depend on the other real servers of the service. Those are the weights in a group, which is a
+ * RealServer with `weightOf: Group` whose servers divide its weight, and all weights under schedulers with a fixed-size
+ * table. Servers with weight 0 are left out.
  *
  * @param realServers by `formatRealServerKey`; entries are replaced if their weight changes
  */
@@ -40,14 +41,16 @@ export function hasGroups(realServers: ReadonlyMap<string, DesiredRealServer>): 
  * consists of small integers. If they are connection limits, each server gets its part of the limit.
  */
 function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]): readonly number[] {
-  const unchanged = servers.map(({ config }) => config.weight);
+  const originalWeights = servers.map(({ config }) => config.weight);
   const serving = servers.filter(({ config }) => config.weight > 0);
-  if (!serving.some(({ hasGroupWeight }) => hasGroupWeight)) return unchanged;
+  if (!serving.some(({ hasGroupWeight }) => hasGroupWeight)) return originalWeights;
   if (serving.some(({ isAdvised }) => isAdvised)) return restoreGroupShares(servers, serving);
-  const sizes = new Map<string, number>();
-  for (const { owner, members = 1 } of serving) sizes.set(owner.name, (sizes.get(owner.name) ?? 0) + members);
+  const groupSizes = new Map<string, number>();
+  // A server that is a node stands for several endpoints (`members`).
+  for (const { owner, members = 1 } of serving)
+    groupSizes.set(owner.name, (groupSizes.get(owner.name) ?? 0) + members);
   const divide = ({ configuredWeight, hasGroupWeight, owner }: DesiredRealServer): number =>
-    hasGroupWeight === true ? configuredWeight / (sizes.get(owner.name) ?? 1) : configuredWeight;
+    hasGroupWeight === true ? configuredWeight / (groupSizes.get(owner.name) ?? 1) : configuredWeight;
   const weightMeaning = schedulerTraits(scheduler)?.weight;
   let weights: Iterator<number>;
   if (weightMeaning === 'Share' || weightMeaning === 'Turns' || weightMeaning === 'Buckets') {
@@ -55,13 +58,14 @@ function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]):
     weights = smallWholeWeights(shares).values();
   } else if (weightMeaning === 'Limit' || weightMeaning === 'Overload') {
     weights = serving.map((server) => Math.max(1, Math.round(divide(server)))).values();
-  } else return unchanged;
-  return unchanged.map((weight) => (weight > 0 ? (weights.next().value as number) : 0));
+  } else return originalWeights;
+  return originalWeights.map((weight) => (weight > 0 ? (weights.next().value as number) : 0));
 }
 
 /**
- * Advised weights give each group its share only while all of its servers are up, and once all slices have arrived.
- * This raises the groups that fall short. All servers without a group count as one further group.
+ * Advised weights give each group its share only while all of its servers are up, and once all RealServerSlices have
+ * arrived. This raises the weights of the groups that fall short. All servers without a group count as one further
+ * group.
  */
 function restoreGroupShares(
   servers: readonly DesiredRealServer[],
@@ -91,9 +95,9 @@ const allowedError = { ofAll: 0.01, ofShare: 0.1 };
 const maxMultiplier = 32;
 
 /**
- * Returns the smallest integer weights that give each group its share. `wrr` serves the highest weights first, and its
- * round is as long as the sum of the weights. With 4901:901 the first group got all of 500 connections; with 11:2 it
- * got the intended 70 percent.
+ * Returns the smallest integer weights that give each group its share. They must be small, because `wrr` serves the
+ * highest weights first, and its round is as long as the sum of the weights. For example, with server weights of 4901
+ * and 901, the first group got all of 500 connections; with 11 and 2, it got the intended 70 percent.
  *
  * @param servers the exact share of each server, above 0
  */

@@ -123,7 +123,7 @@ function candidateOf(address: IpAddress, { metadata, spec }: VirtualServiceResou
  * Adds the sorry servers to the services. They are drained until they are needed. One that is the VIP of another
  * VirtualService is only left out, because no object may cause the rejection of another.
  */
-export function enterSorryServers(
+export function addSorryServers(
   { resource, owner, services }: VirtualServicePlan,
   rules: RealServerRules,
   rejections: RejectionList,
@@ -134,7 +134,8 @@ export function enterSorryServers(
     const withoutVipCheck = isOnOwnVip(ip, resource) && { vips: new Set<IpAddress>() };
     const rejection = rejectServer(candidateOf(ip, resource), { ...rules, ...withoutVipCheck });
     if (rejection === undefined) return true;
-    // A program on the host may listen on an address of the host, and earlier releases have served that.
+    // If the address is one that another program manages on this host, the sorry server stays despite the rejection. A
+    // program on the host may listen there, and earlier releases have served that.
     const isKept = rules.pools.isManagedElsewhere(ip);
     rejections.warn({
       object: owner,
@@ -180,14 +181,14 @@ function addressesFor(
 }
 
 function sorryServerOf(
-  { ports: [first], service, ports, vip }: ServicePlan,
+  { ports: [firstPort], service, ports, vip }: ServicePlan,
   rip: IpAddress,
   spec: VirtualServiceResource['spec'] & { readonly sorryServer: SorryServerSpec },
   { caches }: RealServerRules,
 ): DesiredRealServer {
   const { sorryServer } = spec;
   const isGrouped = service.key.kind === 'mark';
-  const serverPort = sorryServer.port ?? first?.port ?? 0;
+  const serverPort = sorryServer.port ?? firstPort?.port ?? 0;
   // A mark service with several ports keeps them, unless the sorry server has a single port for all.
   const keepsPorts =
     isGrouped && ports.every(({ port }) => sorryServer.port === undefined || port === sorryServer.port);

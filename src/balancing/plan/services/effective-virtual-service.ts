@@ -21,8 +21,8 @@ export function effectiveVirtualService(
   if (intercept !== undefined) return withAcceptedNetworks(resource, { intercept, ports });
   if (addresses.length === 0 || ports.length === 0) return undefined;
   const {
-    addressFamilies: _chosen,
-    missingAddresses: _left,
+    addressFamilies: _addressFamilies,
+    missingAddresses: _missingAddresses,
     whenUnavailable: _onlyForNetworks,
     ...spec
   } = resource.spec;
@@ -45,7 +45,7 @@ export function effectiveVirtualService(
   };
 }
 
-/** The same for an intercepting VirtualService, which has networks instead of VIPs. */
+/** Like `effectiveVirtualService`, for an intercepting VirtualService, which has networks instead of VIPs. */
 function withAcceptedNetworks(
   resource: VirtualServiceResource,
   status: Pick<VirtualServiceStatus, 'intercept' | 'ports'>,

@@ -1,6 +1,6 @@
 /**
  * This file warns of the settings that IPVS accepts together and then does not follow, according to net/netfilter/ipvs
- * of Linux 6.1. Each row of `ignoredFields` has a test with packets in test/kernel/ignored-fields.test.ts.
+ * of Linux 6.1. Each entry of `ignoredFields` has a test with packets in test/kernel/ignored-fields.test.ts.
  */
 import {
   hasAdvisedWeights,
@@ -22,6 +22,11 @@ import { networksOf } from './intercept-admission.ts';
 
 interface Settings {
   readonly spec: VirtualServiceSpec;
+  /**
+   * How the scheduler treats weights. `Overload` means that a weight is the number of connections from which further
+   * servers are used. `atZero` says whether a client that is hashed to a server of weight 0 gets another (`Skipped`),
+   * none (`Refused`), or another only with the fallback flag.
+   */
   readonly traits: Partial<SchedulerTraits>;
   readonly hasUdp: boolean;
   /** Whether a RealServer has an `upperThreshold`. */
@@ -35,7 +40,8 @@ interface Settings {
   readonly entries: readonly (readonly DesiredRealServer[])[];
 }
 
-interface Row {
+/** One combination of settings that IPVS does not follow, and the warning for it. */
+interface IgnoredFieldRule {
   /** @default FieldIgnored */
   readonly reason?: Reason;
   readonly path: FieldPath;
@@ -195,7 +201,7 @@ export const ignoredFields = {
     describe: (scheduler) =>
       `${scheduler} has room for 256 real servers, and the others get no clients. Use mh.`,
   },
-} satisfies Record<string, Row>;
+} satisfies Record<string, IgnoredFieldRule>;
 
 /** @param served the RealServers that the VirtualService uses */
 export function warnOfIgnoredFields(
@@ -216,24 +222,31 @@ export function warnOfIgnoredFields(
     ]),
     entries: services.map(({ service }) => [...service.realServers.values()]),
   };
-  return Object.values<Row>(ignoredFields)
-    .filter((row) => row.applies(settings))
-    .map((row) => ({
+  return Object.values<IgnoredFieldRule>(ignoredFields)
+    .filter((rule) => rule.applies(settings))
+    .map((rule) => ({
       object: owner,
-      path: ['spec', ...row.path],
-      reason: row.reason ?? 'FieldIgnored',
-      message: row.describe(
+      path: ['spec', ...rule.path],
+      reason: rule.reason ?? 'FieldIgnored',
+      message: rule.describe(
         spec.scheduler,
         services.some(({ service }) => service.isOnNode),
       ),
     }));
 }
 
-/** ip_vs_sched_persist translates only the port of the service, and a service for a firewall mark has none. */
+/**
+ * Whether IPVS would ignore the ports of the real servers. With persistence, ip_vs_sched_persist translates only the
+ * port of the service, and a service for a firewall mark has none.
+ */
 export function ignoresTargetPorts({ portGrouping, persistence }: VirtualServiceSpec): boolean {
   return portGrouping === 'Together' && persistence !== undefined;
 }
 
+/**
+ * Whether a server has a port of its own. Port 0 keeps the port of the packet, and an entry with `refuses` is no
+ * server.
+ */
 export function hasTargetPort({ key, refuses }: DesiredRealServer): boolean {
   return key.port !== 0 && refuses !== true;
 }
@@ -252,8 +265,8 @@ function hasGroups(competitors: readonly RealServerResource['spec'][]): boolean 
 
 function hasSingleDestination(spec: VirtualServiceSpec): boolean {
   return (['IPv4', 'IPv6'] as const).some((family) => {
-    const vips = requestedAddresses(spec).filter((request) => request.family === family).length;
-    if (vips > 0) return vips === 1 || spec.portGrouping === 'Separate';
+    const vipCount = requestedAddresses(spec).filter((request) => request.family === family).length;
+    if (vipCount > 0) return vipCount === 1 || spec.portGrouping === 'Separate';
     const networks = networksOf(spec).filter(({ address }) => ipFamily(address) === family);
     return networks.length === 1 && networks[0]?.prefixLength === ipBits(family);
   });

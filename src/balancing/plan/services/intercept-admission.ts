@@ -76,7 +76,7 @@ function rejectByPools(
 ): Problem | undefined {
   for (const [index, { network, pool: name }] of requestedNetworks(spec).entries()) {
     const pool = pools.get(name);
-    const at = ['addresses', index];
+    const addressPath = ['addresses', index];
     const notAllowed = (path: FieldPath, subject: string, field: string): Problem => ({
       path: ['spec', ...path],
       reason: 'InterceptNotAllowed',
@@ -84,38 +84,38 @@ function rejectByPools(
     });
     if (pool === undefined)
       return {
-        path: ['spec', ...at, 'pool'],
+        path: ['spec', ...addressPath, 'pool'],
         reason: 'PoolNotFound',
         message: `There is no AddressPool ${name}; an administrator can create it with spec.intercept.`,
       };
     if (!pool.admits(namespace))
-      return notAllowed([...at, 'pool'], `the namespace ${namespace}`, 'namespaces');
+      return notAllowed([...addressPath, 'pool'], `the namespace ${namespace}`, 'namespaces');
     const { intercept } = pool;
-    if (intercept === undefined) return notAllowed([...at, 'pool'], 'networks', 'intercept');
+    if (intercept === undefined) return notAllowed([...addressPath, 'pool'], 'networks', 'intercept');
     if (findOutside([network], intercept.networks) !== undefined)
-      return notAllowed([...at, 'network'], `all of ${formatCidr(network)}`, 'intercept.networks');
-    const clients = findOutside(
+      return notAllowed([...addressPath, 'network'], `all of ${formatCidr(network)}`, 'intercept.networks');
+    const forbiddenRange = findOutside(
       spec.sourceRanges.filter((range) => isSameFamily(range, network)),
       intercept.sourceRanges,
     );
-    if (clients !== undefined)
+    if (forbiddenRange !== undefined)
       return notAllowed(
-        ['sourceRanges', spec.sourceRanges.indexOf(clients)],
-        `all clients in ${formatCidr(clients)}`,
+        ['sourceRanges', spec.sourceRanges.indexOf(forbiddenRange)],
+        `all clients in ${formatCidr(forbiddenRange)}`,
         'intercept.sourceRanges',
       );
-    for (const [position, wanted] of spec.ports.entries()) {
-      const port = firstPortOutside(wanted, intercept.ports);
-      if (port <= lastPortOf(wanted))
-        return notAllowed(['ports', position], `port ${port}/${wanted.protocol}`, 'intercept.ports');
+    for (const [position, requestedPort] of spec.ports.entries()) {
+      const port = firstPortOutside(requestedPort, intercept.ports);
+      if (port <= lastPortOf(requestedPort))
+        return notAllowed(['ports', position], `port ${port}/${requestedPort.protocol}`, 'intercept.ports');
     }
   }
   return undefined;
 }
 
-function findOutside(wanted: readonly Cidr[], allowed: readonly Cidr[]): Cidr | undefined {
+function findOutside(requested: readonly Cidr[], allowed: readonly Cidr[]): Cidr | undefined {
   const merged = mergeNetworks(allowed);
-  return wanted.find((network) => !merged.some((outer) => containsNetwork(outer, network)));
+  return requested.find((network) => !merged.some((outer) => containsNetwork(outer, network)));
 }
 
 const lastPortOf = ({ port, endPort = port }: VirtualPort): number => endPort;
@@ -135,10 +135,11 @@ function rejectOverlap(
   const competitor = admitted.find(({ spec: other }) => {
     if (!spec.ports.some((port) => other.ports.some((otherPort) => overlapsPorts(otherPort, port))))
       return false;
-    const shared = networksOf(spec).filter((network) => overlapsNetworks(network, networksOf(other)));
+    const sharedNetworks = networksOf(spec).filter((network) => overlapsNetworks(network, networksOf(other)));
     return spec.sourceRanges.some(
       (range) =>
-        shared.some((network) => isSameFamily(network, range)) && overlapsNetworks(range, other.sourceRanges),
+        sharedNetworks.some((network) => isSameFamily(network, range)) &&
+        overlapsNetworks(range, other.sourceRanges),
     );
   });
   if (competitor === undefined) return undefined;

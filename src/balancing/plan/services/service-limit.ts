@@ -8,9 +8,10 @@ import type { AddressRecords } from '../types.ts';
 export const maxServices = { total: 80_000, perTenant: 40_000 };
 
 /**
- * Rejects the VirtualServices that would exceed the limit, before their services are computed. What the address records
- * show as accepted stays, so that no service is lost to a newcomer, or to an upgrade from a release without a limit.
- * @param claimants oldest first
+ * Rejects the VirtualServices that would exceed the limit, before their services are computed. The ports that the
+ * address records show as already accepted stay, so that no service is lost to a new one, or to an upgrade from a
+ * release without a limit.
+ * @param claimants the VirtualServices with the addresses that they should get, oldest first
  * @param options.hasTenants whether a single namespace must leave room for others
  */
 export function limitServices(
@@ -20,22 +21,23 @@ export function limitServices(
 ): readonly AcceptedAddresses[] {
   if (claimants.reduce((sum, claimant) => sum + sizeOf(claimant), 0) <= maxServices.perTenant)
     return claimants;
-  const recorded = new Map<string, number>();
+  const recordedSizes = new Map<string, number>();
   for (const holder of Object.values(records).flatMap(({ holders }) => holders))
-    if (holder.releasedAt === undefined) add(recorded, objectKey(holder), holder.ports.length);
+    if (holder.releasedAt === undefined) add(recordedSizes, objectKey(holder), holder.ports.length);
   const acceptedSizeOf = (claimant: AcceptedAddresses) =>
-    Math.min(sizeOf(claimant), recorded.get(ownerName(claimant.resource)) ?? 0);
-  const used = new Map<string, number>();
+    Math.min(sizeOf(claimant), recordedSizes.get(ownerName(claimant.resource)) ?? 0);
+  const usedByNamespace = new Map<string, number>();
   let total = 0;
   const use = ({ resource }: AcceptedAddresses, count: number): void => {
-    add(used, resource.metadata.namespace, count);
+    add(usedByNamespace, resource.metadata.namespace, count);
     total += count;
   };
   for (const claimant of claimants) use(claimant, acceptedSizeOf(claimant));
   return claimants.filter((claimant) => {
     const { namespace } = claimant.resource.metadata;
     const growth = sizeOf(claimant) - acceptedSizeOf(claimant);
-    const isNamespaceFull = hasTenants && (used.get(namespace) ?? 0) + growth > maxServices.perTenant;
+    const isNamespaceFull =
+      hasTenants && (usedByNamespace.get(namespace) ?? 0) + growth > maxServices.perTenant;
     if (growth === 0 || (!isNamespaceFull && total + growth <= maxServices.total)) {
       use(claimant, growth);
       return true;

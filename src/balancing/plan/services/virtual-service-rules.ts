@@ -24,13 +24,13 @@ export function rejectVirtualService(
     ? undefined
     : (nodesNeedCluster(resource) ?? namedPortsNeedCluster(resource));
   if (needsCluster !== undefined) return needsCluster;
-  for (const [at, check] of checksOf(resource)) {
+  for (const [checkPath, check] of checksOf(resource)) {
     const problem =
       check === undefined
         ? undefined
         : checkProblemOnHost(check, { hasCluster: hasCluster(facts), scripts: facts.scripts });
     if (problem === undefined) continue;
-    const path = [...at, ...problem.path];
+    const path = [...checkPath, ...problem.path];
     return problemOf(resource, path, 'HealthCheckInvalid', checkMessage(path, problem.message));
   }
   if (!facts.unavailableSchedulers.includes(scheduler)) return undefined;
@@ -58,11 +58,14 @@ export function warnOfVirtualService(
   return [
     warnOfTcpCheckOnUdp(resource),
     warnOfReportPort(resource),
-    ...checksOf(resource).map(([at, check]) => warnOfCheck(objectRefOf(resource), at, check)),
+    ...checksOf(resource).map(([checkPath, check]) => warnOfCheck(objectRefOf(resource), checkPath, check)),
   ];
 }
 
-/** Warns about a load report port that belongs to the control plane. New objects with one are rejected when read. */
+/**
+ * Warns if the port on which servers report their load is a control port, such as that of SSH or the kubelet. A new
+ * object with such a port is already rejected when it is parsed.
+ */
 function warnOfReportPort(resource: VirtualServiceResource): ObjectProblem | undefined {
   const port = resource.spec.weightPolicy?.metrics?.endpoint?.port;
   if (port === undefined || !controlPorts.includes(port)) return undefined;
@@ -92,7 +95,10 @@ const isTcpOnlyCheck: Readonly<Record<HealthCheckType, boolean>> = {
   none: false,
 };
 
-/** A check without its own port probes the ports that serve clients, and those of a UDP service do not speak HTTP. */
+/**
+ * Warns of a check that needs TCP on a UDP port. A check without its own port probes the ports that serve clients, and
+ * those of a UDP service do not speak HTTP.
+ */
 export function warnOfTcpCheckOnUdp(resource: VirtualServiceResource): ObjectProblem | undefined {
   const { healthCheck, ports } = resource.spec;
   const type = healthCheckTypes.find((name) => isTcpOnlyCheck[name] && healthCheck?.[name] !== undefined);
@@ -109,7 +115,10 @@ export function warnOfTcpCheckOnUdp(resource: VirtualServiceResource): ObjectPro
 }
 
 /**
- * Rejects options that need iptables rules on an address that another program manages. Directors write no rules there.
+ * Rejects `sourceRanges` and `portGrouping: Together` on an address that another program manages. Directors do write
+ * iptables rules for the ports of such an address, but none that rejects packets, because the host's own programs use
+ * it too. So source ranges would not be enforced there.
+ * @param vip the first such address of the VirtualService, if it has any
  */
 export function rejectManagedElsewhere(
   resource: VirtualServiceResource,

@@ -23,7 +23,7 @@ export class CapacityLearner {
 
   /**
    * Adds one window of a metric.
-   * @param work completions in the window, or connection seconds if connections are long-lived
+   * @param work the connections completed in the window, or connection seconds if connections are long-lived
    * @param utilisation the fraction of the server that was busy in the window
    * @param window.isTrueFraction whether `utilisation` is a true fraction of the server, or only proportional to one
    */
@@ -58,6 +58,7 @@ export class CapacityLearner {
         0;
   }
 
+  /** Moves the estimate towards a measured value. The gain is the fraction of the difference that it moves. */
   #updateEstimate(measured: number): void {
     const old = this.#estimate;
     if (old !== undefined)
@@ -69,11 +70,11 @@ export class CapacityLearner {
       const deviation = measured / old - 1;
       const isSameDirection = deviation * this.#lastDeviation > 0 && Math.abs(deviation) > clearDeviation;
       const isClearChange = isSameDirection && Math.abs(this.#lastDeviation) > clearDeviation;
-      const byWork = this.#work / (this.#work + gainHalfWork);
+      const gainByWork = this.#work / (this.#work + gainHalfWork);
       // Few completions are enough to see that a server is many times slower.
-      const beyond = Math.max(0, Math.abs(Math.log(measured / old)) - largeLogRatio);
-      const byDifference = beyond / (beyond + gainHalfDifference);
-      const gain = isClearChange ? fastGain * Math.max(byWork, byDifference) : slowGain * byWork;
+      const excessLogRatio = Math.max(0, Math.abs(Math.log(measured / old)) - largeLogRatio);
+      const gainByDifference = excessLogRatio / (excessLogRatio + gainHalfDifference);
+      const gain = isClearChange ? fastGain * Math.max(gainByWork, gainByDifference) : slowGain * gainByWork;
       this.#estimate = old + gain * (measured - old);
       this.#lastDeviation = deviation;
     }
@@ -82,6 +83,7 @@ export class CapacityLearner {
 
 /** Fewer completions than this are noise; they are added to those of the next window. */
 const enoughWork = 20;
+/** After this many windows, the collected work is evaluated even if it is less than `enoughWork`. */
 const maxSamples = 8;
 const minWork = 5;
 const minUtilisation = 0.02;

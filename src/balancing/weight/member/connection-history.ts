@@ -15,11 +15,12 @@ export class ConnectionHistory {
   #next = 0;
 
   #atMs = -Infinity;
+  /** The sum of all arrivals. Unlike the kernel's counter (`#rawTotal`), it never restarts. */
   #total = 0;
   #rawTotal = 0;
   #active = 0;
   #area = 0;
-  #brokenAtMs = -Infinity;
+  #interruptedAtMs = -Infinity;
 
   /** When the last reading was taken. */
   get lastReadingMs(): number {
@@ -41,8 +42,8 @@ export class ConnectionHistory {
   }
 
   /** The last time that the counter restarted or was not read. Values before and after it cannot be compared. */
-  get brokenAtMs(): number {
-    return this.#brokenAtMs;
+  get interruptedAtMs(): number {
+    return this.#interruptedAtMs;
   }
 
   /** @returns whether the reading is plausible */
@@ -53,7 +54,7 @@ export class ConnectionHistory {
     const arrived = isFirst ? 0 : isRestarted ? rawTotal : rawTotal - this.#rawTotal;
     const elapsedMs = isFirst ? 0 : atMs - this.#atMs;
     if (arrived > 1 + maxRatePerMs * elapsedMs) return false;
-    if (isRestarted || elapsedMs > maxGapMs) this.#brokenAtMs = atMs;
+    if (isRestarted || elapsedMs > maxGapMs) this.#interruptedAtMs = atMs;
     this.#area += (elapsedMs * (this.#active + active)) / 2;
     this.#total += arrived;
     this.#rawTotal = rawTotal;
@@ -109,6 +110,7 @@ export class ConnectionHistory {
     return low;
   }
 
+  /** Returns one number of a point: 0 is its time, 1 the total, 2 the active connections, and 3 the area. */
   #at(index: number, field: number): number {
     const slot = (this.#next - this.#count + index + 2 * capacity) % capacity;
     return this.#points[slot * fieldsPerPoint + field] ?? 0;

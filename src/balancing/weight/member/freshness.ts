@@ -1,6 +1,6 @@
 import type { PoolMember } from './member.ts';
 
-/** How far the metrics of a pool can be trusted. */
+/** How far the metrics of a pool (the servers of one virtual service) can be trusted. */
 export interface Freshness {
   /** Whether most servers lack fresh metrics. The source has then failed, and not the servers. */
   readonly isPanic: boolean;
@@ -9,10 +9,10 @@ export interface Freshness {
 }
 
 /**
- * Sets `metricAgeMs`, `isFresh` and `fade` in the trace of every member. With stale metrics, the estimates are held for
- * some time and then fade to the start shares, while `fade` goes from 0 to 1. For one server that begins after minutes,
- * because the others are still measured. For the whole pool it begins later, because old estimates are still better
- * than none.
+ * Sets `metricAgeMs`, `isFresh` and `fade` in the trace of every member, which holds the numbers behind its weight.
+ * With stale metrics, the capacity estimates are held for some time. Then they fade to the start shares, which apply
+ * before any load is known, while `fade` goes from 0 to 1. For one server that begins after minutes, because the others
+ * are still measured. For the whole pool it begins later, because old estimates are still better than none.
  *
  * @param sinceMs when the controller began to read metrics
  */
@@ -27,8 +27,8 @@ export function measureFreshness(members: readonly PoolMember[], nowMs: number, 
   const isPanic = freshOrYoung < members.length / 2;
   for (const { trace, lastSampleEndMs } of members) {
     const ageMs = nowMs - Math.max(lastSampleEndMs, sinceMs);
-    const past = ageMs - (isPanic ? panicHoldMs : holdMs);
-    trace.fade = Math.min(1, Math.max(0, past / (isPanic ? panicFadeMs : fadeMs)));
+    const overdueMs = ageMs - (isPanic ? panicHoldMs : holdMs);
+    trace.fade = Math.min(1, Math.max(0, overdueMs / (isPanic ? panicFadeMs : fadeMs)));
   }
   const unreported = members.filter(
     ({ lastReport: last }) => last === undefined || nowMs - last.timestampMs > staleAfterMs + last.windowMs,

@@ -13,14 +13,15 @@ import type {
 } from '../types.ts';
 
 /**
- * A real server that serves, and everything that is known about it. A share is a weight relative to the mean of the
- * pool, so 1 is average. Policies write their results into `trace`, `currentShare` and `advisedWeight`.
+ * A real server that serves, and everything that is known about it. The pool is all such servers of one virtual
+ * service. A share is a weight relative to the mean of the pool, so 1 is average, and the start share is the one before
+ * any load is known. Policies write their results into `trace`, `currentShare` and `advisedWeight`.
  */
 export class PoolMember {
   server: WeightedRealServer;
   readonly connections = new ServerConnections();
-  readonly responses = new ResponseTimes();
-  readonly intake = new MetricIntake();
+  readonly checkTimes = new ResponseTimes();
+  readonly metricIntake = new MetricIntake();
   readonly learner = new CapacityLearner();
   /** When its share began to ramp up; undefined if the server has been there from the start. */
   readonly rampSinceMs: number | undefined;
@@ -40,8 +41,8 @@ export class PoolMember {
   /** The fraction of its share that its response times confirm. */
   confirmedFraction = 1;
   /**
-   * How far a metric that shows its CPU as slow is ignored, from 0 to 1. It falls when response times confirm the
-   * metric.
+   * How far a metric that shows the server's CPU as slow is ignored, from 0 to 1. It falls when response times confirm
+   * the metric.
    */
   metricDistrust = 1;
   /** Whether it responds so fast that it is probably failing. */
@@ -49,13 +50,13 @@ export class PoolMember {
   /** Whether it responded as fast as the others while it was new. */
   isProvenFast = false;
   /**
-   * The share that it would have had in the last step without the test by response times: the larger of what its
-   * metrics suggest and its start share.
+   * The share that it would have had in the last step if response times did not have to confirm it: the larger of what
+   * its metrics suggest and its start share.
    */
   claimedShare: number | undefined;
   /**
-   * The share to use until there is an estimate: from the weights that the kernels had, or from an estimate in another
-   * unit of work.
+   * The share to use until there is a capacity estimate. It comes from the weights that the kernels had, or from the
+   * last estimate before the unit of work changed between completed connections and connection seconds.
    */
   fallbackShare: number | undefined;
   /** Number of impossible readings. */
@@ -149,7 +150,7 @@ export interface WeightTrace {
   upperLimit: number;
   // The factor for a new server, which rises to 1.
   ramp: number;
-  // The share after the limit for one step, and after the ramp.
+  // The share in effect: it approaches the target share in limited steps, and includes the ramp.
   level: number;
   exactWeight: number;
   // This field and the next two are only for LVSDynamicFeedback.

@@ -14,16 +14,16 @@ export const rejectionTexts: Readonly<Record<MetricRejection, string>> = {
 };
 
 /**
- * Whether a rejection means that the metric source is faulty. A valid sample is rejected too, until the connections of
- * a whole window are known.
+ * Whether a rejection means that the metric source is faulty. `NotWatched` and `TooYoung` do not: they reject a valid
+ * sample, because the connections of its window are not all known, or because its server is new.
  */
 export function isFaultOfSource(rejection: MetricRejection | undefined): boolean {
   return rejection !== undefined && rejection !== 'NotWatched' && rejection !== 'TooYoung';
 }
 
 /**
- * Buffers the newest samples of one server until a tick takes them. A sample must be newer than the last one taken,
- * because metrics-server serves the same sample until the kubelet has a new one.
+ * Buffers the newest samples of one server until the next computation takes them. A sample must be newer than the last
+ * one taken, because metrics-server serves the same sample until the kubelet has a new one.
  */
 export class MetricIntake {
   #waiting: MetricSample[] = [];
@@ -46,18 +46,18 @@ export class MetricIntake {
     use: (sample: MetricSample, fault: MetricRejection | undefined) => void,
   ): void {
     if (this.#waiting.length === 0) return;
-    const later: MetricSample[] = [];
+    const stillWaiting: MetricSample[] = [];
     for (const sample of this.#waiting) {
       const isOld = sample.timestampMs <= this.#takenMs;
       const fault = isOld ? 'SeenBefore' : validateSample(sample, nowMs);
       if (fault === undefined && sample.timestampMs > knownUntilMs) {
-        later.push(sample);
+        stillWaiting.push(sample);
         continue;
       }
       if (fault === undefined) this.#takenMs = sample.timestampMs;
       use(sample, fault);
     }
-    this.#waiting = later;
+    this.#waiting = stillWaiting;
   }
 }
 

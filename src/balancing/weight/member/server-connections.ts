@@ -57,7 +57,7 @@ export class ServerConnections {
     for (const { history, isOwn } of this.#sources.values()) {
       if (!isOwn && scope === 'VirtualService') continue;
       if (nowMs - history.lastReadingMs >= goneAfterMs) continue;
-      sinceMs = Math.max(sinceMs, history.knownSinceMs, history.brokenAtMs);
+      sinceMs = Math.max(sinceMs, history.knownSinceMs, history.interruptedAtMs);
       untilMs = Math.min(untilMs, history.knownUntilMs);
     }
     return { sinceMs, untilMs: untilMs === Infinity ? -Infinity : untilMs };
@@ -88,25 +88,27 @@ export class ServerConnections {
    */
   flowBetween(fromMs: number, toMs: number, scope: Scope): ConnectionFlow | undefined {
     let arrivals = 0;
-    const read: Source[] = [];
+    const usedSources: Source[] = [];
     for (const source of this.#sources.values()) {
       if (!source.isOwn && scope === 'VirtualService') continue;
       const { history } = source;
       const isSilent = toMs > history.lastReadingMs + goneAfterMs;
       if (isSilent && fromMs > history.lastReadingMs + goneAfterMs) continue;
       if (isSilent || history.knownSinceMs > fromMs) return undefined;
-      if (history.brokenAtMs > fromMs && history.brokenAtMs - restartUncertaintyMs < toMs) return undefined;
+      if (history.interruptedAtMs > fromMs && history.interruptedAtMs - restartUncertaintyMs < toMs)
+        return undefined;
       history.read(fromMs, source.from);
       history.read(toMs, source.to);
       arrivals += source.to.total - source.from.total;
-      read.push(source);
+      usedSources.push(source);
     }
-    if (read.length === 0 || toMs <= fromMs) return undefined;
-    const after = sumOverGroups(read, scope, ({ to }) => to.active);
-    const grown = after - sumOverGroups(read, scope, ({ from }) => from.active);
-    const area = sumOverGroups(read, scope, ({ from, to }) => to.area - from.area);
+    if (usedSources.length === 0 || toMs <= fromMs) return undefined;
+    const activeAtEnd = sumOverGroups(usedSources, scope, ({ to }) => to.active);
+    const activeGrowth = activeAtEnd - sumOverGroups(usedSources, scope, ({ from }) => from.active);
+    // `area` is the integral of the active connections over time, in connection milliseconds.
+    const area = sumOverGroups(usedSources, scope, ({ from, to }) => to.area - from.area);
     const spanMs = toMs - fromMs;
-    return { spanMs, arrivals, completions: Math.max(0, arrivals - grown), meanActive: area / spanMs };
+    return { spanMs, arrivals, completions: Math.max(0, arrivals - activeGrowth), meanActive: area / spanMs };
   }
 }
 

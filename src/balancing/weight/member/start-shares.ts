@@ -1,5 +1,6 @@
 import type { WeightedRealServer } from '../types.ts';
 
+/** The shares of the servers before any load is measured. A share is a weight relative to the mean of all servers. */
 export interface StartShares {
   /** What a configured weight means. `Prior`: the start weight. `Policy`: a fixed factor on the computed weight. */
   readonly base: 'Prior' | 'Policy';
@@ -7,6 +8,7 @@ export interface StartShares {
   readonly configured: readonly number[];
   /** The share before the load is known and after metrics were missing for too long, relative to the mean. */
   readonly start: readonly number[];
+  /** What the start shares follow. */
   readonly origin: 'CpuLimits' | 'CpuRequests' | 'ConfiguredWeights' | 'Nothing';
   /**
    * The CPU capacity of each server in cores, by which its CPU use is divided; undefined unless it is known for all.
@@ -55,6 +57,8 @@ export function toShares(values: readonly number[]): number[] {
 }
 
 function allPositive(values: readonly (number | undefined)[]): readonly number[] | undefined {
-  const known = values.filter((value) => value !== undefined && Number.isFinite(value) && value > 0);
-  return values.length > 0 && known.length === values.length ? known.map(Number) : undefined;
+  const positiveValues = values.filter((value) => value !== undefined && Number.isFinite(value) && value > 0);
+  return values.length > 0 && positiveValues.length === values.length
+    ? positiveValues.map(Number)
+    : undefined;
 }

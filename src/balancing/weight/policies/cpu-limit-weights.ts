@@ -20,30 +20,32 @@ export class CpuLimitWeights implements PolicyEngine {
   step({ members, shares }: Pool): PolicyOutcome {
     const servers = members.map(({ server }) => server);
     const cores = declaredCores(servers);
-    const known = cores.filter((value) => value !== undefined).toSorted((a, b) => a - b);
-    const typical = known[Math.floor((known.length - 1) / 2)] ?? 1;
+    const knownCores = cores.filter((value) => value !== undefined).toSorted((a, b) => a - b);
+    const typicalCores = knownCores[Math.floor((knownCores.length - 1) / 2)] ?? 1;
     const sizes = servers.map(
-      ({ configuredWeight = defaultWeight }, index) => configuredWeight * (cores[index] ?? typical),
+      ({ configuredWeight = defaultWeight }, index) => configuredWeight * (cores[index] ?? typicalCores),
     );
     const weights = keepRatios(sizes, this.#meanWeight);
     for (const [index, member] of members.entries()) {
+      // The trace holds the numbers behind the weight, for its explanation.
       const { trace } = member;
       trace.configured = shares.configured[index] ?? 1;
-      trace.start = (cores[index] ?? typical) / typical;
+      trace.start = (cores[index] ?? typicalCores) / typicalCores;
       trace.exactWeight = weights[index] ?? this.#meanWeight;
       trace.reason = cores[index] === undefined ? 'NoCPULimit' : 'CPULimit';
       member.advisedWeight = wholeWeight(trace.exactWeight);
     }
-    const missing = members.length - known.length;
-    const isKnown = known.length > 0;
+    const missingCount = members.length - knownCores.length;
+    const isKnown = knownCores.length > 0;
     const reason = isKnown ? 'CPULimit' : 'NoCPULimit';
-    const rest = isKnown && missing > 0 ? ` ${missing} of ${members.length} servers have none.` : '';
+    const missingNote =
+      isKnown && missingCount > 0 ? ` ${missingCount} of ${members.length} servers have none.` : '';
     return {
       reason,
       isFromLoad: isKnown,
       isPanic: false,
       missing: { cpuLimits: !isKnown },
-      message: `Weights: ${weightReasons[reason]}.${rest}`,
+      message: `Weights: ${weightReasons[reason]}.${missingNote}`,
     };
   }
 }
@@ -64,8 +66,8 @@ export function keepRatios(sizes: readonly number[], mean: number): readonly num
   const sum = parts.reduce((total, part) => total + part, 0);
   const smallestMean = sum / parts.length / divisor;
   if (smallestMean > maxMeanRatio * mean) return parts.map((part) => (part * mean * parts.length) / sum);
-  const times = Math.max(1, Math.floor(mean / smallestMean));
-  return parts.map((part) => (part / divisor) * times);
+  const multiplier = Math.max(1, Math.floor(mean / smallestMean));
+  return parts.map((part) => (part / divisor) * multiplier);
 }
 
 /** Sizes are cores times weights, and Kubernetes counts thousandths of a core. */

@@ -48,14 +48,17 @@ export interface LoadBasedOptions {
 }
 
 /**
- * The policies CapacityEstimate and InFlight. A share is a weight relative to the mean of the pool, and `start` is the
- * share before any load is known. Each step computes these fields of each server's trace:
+ * The policies CapacityEstimate and InFlight. The pool is the servers of one virtual service. A share is a weight
+ * relative to the mean of the pool. Each step computes these fields of each server's `trace`:
  *
+ * - `start`: the share before any load is known.
  * - `relative`: connections completed per CPU, times the cores that count (the start share until that is known).
+ * - `fade`: rises from 0 to 1 while stale metrics make `relative` return to the start share.
  * - `backoff`: a factor that limits the server to what it completed when it had a backlog. It rises again slowly.
- * - `drain`: a factor below 1 while there is a backlog. Both factors apply only under wrr, which does not see a backlog
- *   itself.
+ * - `drain`: a factor below 1 while there is a backlog. It and `backoff` apply only under wrr, which does not see a
+ *   backlog itself.
  * - `confirmed`: a factor below 1 if the server responds more slowly than the others.
+ * - `factor`: the configured share if the policy applies it as a fixed factor (`base: Policy`), and otherwise 1.
  * - `wanted`: the product, between minPercent and maxPercent of the start weight.
  * - `level`: the share in effect, which approaches `wanted` as fast as old connections end. One step rises by at most
  *   50 %, or falls to half, or to a quarter with a backlog.
@@ -70,11 +73,12 @@ export interface LoadBasedOptions {
 export class LoadBasedWeights implements PolicyEngine {
   readonly periodMs = usualPeriodMs;
   readonly #options: LoadBasedOptions;
+  /** What counts as the work of a server: completed connections, or for long-lived ones the time that they are open. */
   #unit: WorkUnit = 'Completions';
   readonly #harmDetector = new HarmDetector();
-  readonly #failingFast = new FastFailureDetector();
-  readonly #idle = new IdleConnections();
-  readonly #limits = new CpuLimitTrust();
+  readonly #fastFailureDetector = new FastFailureDetector();
+  readonly #idleConnections = new IdleConnections();
+  readonly #cpuLimitTrust = new CpuLimitTrust();
   #firstStepMs: number | undefined;
   #writtenMs = -Infinity;
   /**
@@ -91,11 +95,11 @@ export class LoadBasedWeights implements PolicyEngine {
     this.#firstStepMs ??= nowMs;
     const { members } = pool;
     const { hasMetrics, countsConnections, countsClosed } = this.#options;
-    if (pool.isEdited === true) followEdit(pool);
-    const measured = this.#measure(members, nowMs);
-    // After a pause of the controller, a step is at most three usual ones.
+    if (pool.isEdited === true) applyEditedWeights(pool);
+    const measuredStats = this.#measure(members, nowMs);
+    // `steps` is the elapsed time in usual periods. After a pause of the controller, it counts as at most three.
     const steps = Math.min(3, elapsedMs / usualPeriodMs);
-    const connectionStats = this.#failingFast.evaluate(members, measured, steps);
+    const connectionStats = this.#fastFailureDetector.evaluate(members, measuredStats, steps);
     this.#chooseUnit(members, connectionStats);
     if (hasMetrics) takeMetrics(pool, nowMs, this.#unit);
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
@@ -103,10 +107,10 @@ export class LoadBasedWeights implements PolicyEngine {
       nowMs,
       areKeptOpen: this.#unit !== 'Completions',
     });
-    this.#limits.learn(pool, responseTimes, steps);
-    fadeFallbacks(pool, connectionStats, hasMetrics, elapsedMs);
+    this.#cpuLimitTrust.learn(pool, responseTimes, steps);
+    fadeFallbackShares(pool, connectionStats, hasMetrics, elapsedMs);
     const ignoredLogRatio = countsClosed && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
-    setRelativeCapacities(pool, nowMs, this.#limits.usableFractions(pool), ignoredLogRatio);
+    setRelativeCapacities(pool, nowMs, this.#cpuLimitTrust.usableFractions(pool), ignoredLogRatio);
     deferUnconfirmedGains(members);
     const isHarmful = this.#harmDetector.evaluate(members, nowMs);
     const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
@@ -136,8 +140,8 @@ export class LoadBasedWeights implements PolicyEngine {
     const { countsRequests, countsConnections, hasKernelChecks } = this.#options;
     const connectionStats = members.map((member) => measureConnections(member, nowMs));
     if (countsRequests) return connectionStats;
-    const probes = hasKernelChecks ? [] : members.map(({ responses }) => responses.meanMs(nowMs));
-    return this.#idle.subtract(members, connectionStats, probes, nowMs, countsConnections);
+    const probes = hasKernelChecks ? [] : members.map(({ checkTimes }) => checkTimes.meanMs(nowMs));
+    return this.#idleConnections.subtract(members, connectionStats, probes, nowMs, countsConnections);
   }
 
   /**
@@ -167,7 +171,10 @@ export class LoadBasedWeights implements PolicyEngine {
     );
   }
 
-  /** With long-lived connections, CPU use follows the open connections and not the completed ones. */
+  /**
+   * Chooses the unit of work. With long-lived connections, CPU use follows the open connections and not the completed
+   * ones.
+   */
   #chooseUnit(members: readonly PoolMember[], connectionStats: readonly ConnectionStats[]): void {
     const completions = sum(connectionStats.map((stats) => stats.completionsPerSecond));
     const active = sum(connectionStats.map((stats) => stats.active));
@@ -179,13 +186,15 @@ export class LoadBasedWeights implements PolicyEngine {
     if (unit === this.#unit) return;
     this.#unit = unit;
     for (const member of members) {
-      // Keeps the estimate in the old unit until there is one in the new unit. Without any, the kernel weights apply.
+      // The share from the old unit applies until there is an estimate in the new one. A server that had no estimate
+      // keeps the share from its weight in the kernels.
       if (member.trace.estimate !== undefined) member.fallbackShare = member.trace.relative;
       member.learner.reset();
       member.backoffFactor = 1;
     }
   }
 
+  /** Sets the factors that lower a server's share for a backlog or for slow responses. */
   #setFactors(
     members: readonly PoolMember[],
     connectionStats: readonly ConnectionStats[],
@@ -217,7 +226,7 @@ export class LoadBasedWeights implements PolicyEngine {
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSteady) {
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      const hasIdleConnections = countsClosed && this.#idle.areMany;
+      const hasIdleConnections = countsClosed && this.#idleConnections.areMany;
       confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdleConnections });
     }
     // Small corrections are ignored as noise only under a scheduler like wlc. Other schedulers need every correction,
@@ -229,6 +238,7 @@ export class LoadBasedWeights implements PolicyEngine {
     normalizeBackoffs(members, poolTimes !== undefined && hasHeadroom(poolTimes.typicalMs, poolTimes));
   }
 
+  /** Multiplies each server's capacity share with its factors, and moves its share towards the result. */
   #setShares({ members, shares }: Pool, { nowMs, elapsedMs, steps, isIdle, catchUpMs }: StepContext) {
     const { policy, meanWeight, directorsRamp } = this.#options;
     const { minPercent = 10, maxPercent = 400 } = policy;
@@ -313,7 +323,7 @@ function areKeptOpen(connectionStats: readonly ConnectionStats[], ageMs: number)
  * The user has edited a configured weight. That takes effect at once, without confirmation by response times and
  * without small steps.
  */
-function followEdit({ members, shares }: Pool): void {
+function applyEditedWeights({ members, shares }: Pool): void {
   for (const member of members) {
     member.currentShare = member.claimedShare = undefined;
     if (shares.base === 'Policy') continue;
@@ -327,7 +337,7 @@ function followEdit({ members, shares }: Pool): void {
  * Fades the shares that were taken over from the kernel to the start shares. Such a weight may be that of a ramp, so it
  * must not last once the server can be measured.
  */
-function fadeFallbacks(
+function fadeFallbackShares(
   { members, shares }: Pool,
   connectionStats: readonly ConnectionStats[],
   hasMetrics: boolean,
@@ -343,7 +353,10 @@ function fadeFallbacks(
   }
 }
 
-/** Resets the shares to the start shares, reduced only by the failure rate. */
+/**
+ * Resets the shares to the start shares, reduced only by the failure rate. It is used when computed weights do harm or
+ * cannot be verified.
+ */
 function returnToStart(members: readonly PoolMember[]): void {
   for (const { trace } of members) {
     trace.relative = trace.start * (1 - trace.failing);
@@ -364,8 +377,12 @@ const usualPeriodMs = 5000;
 const usualChange = 0.1;
 /** Smaller changes would cause too many writes. */
 const minWrittenChange = 0.03;
+/** The number of `wrr` rounds that must pass between two writes, counted at one connection for each server. */
 const roundsBetweenWrites = 10;
-/** A written change attracts as many connections as the server usually gets in this time. */
+/**
+ * Changes are written in steps so small that each attracts only as many connections as the server usually gets in this
+ * time.
+ */
 const maxCatchUpMs = 500;
 /**
  * wlc counts a closed connection for 120 s, as 1/256 of an open one (ip_vs_dest_conn_overhead). That equals an open
@@ -376,9 +393,10 @@ const closedEquivalentMs = 120_000 / 256;
 const minOpenMs = 2;
 /**
  * With long connections, a capacity that differs from the start share by less than this log ratio hardly counts,
- * because a few percent of weight would divert all new connections.
+ * because a few percent of weight would divert all new connections. The keys are the units of work.
  */
 const ignoredIfLong = { Completions: 0.3, ConnectionSeconds: 0.18 };
+/** Without a reading of connections for this long, no director counts as reporting. */
 const silentAfterMs = 15_000;
 /** Two thresholds give hysteresis, so that a pool near one does not keep changing its unit and losing its estimates. */
 const longLivedSeconds = 30;

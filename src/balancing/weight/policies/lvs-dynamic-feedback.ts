@@ -20,7 +20,7 @@ import { wholeWeight } from '../shares/whole-weights.ts';
 export class LvsDynamicFeedback implements PolicyEngine {
   readonly periodMs: number;
   readonly #policy: LvsDynamicFeedbackPolicy;
-  readonly #shares: LoadShares;
+  readonly #coefficients: LoadShares;
   readonly #fixedMean: number | undefined;
   #meanWeight = defaultWeight;
   #firstStepMs: number | undefined;
@@ -29,7 +29,7 @@ export class LvsDynamicFeedback implements PolicyEngine {
   /** @param fixedMean the mean of the start weights; if undefined, the mean of the configured weights */
   constructor(policy: LvsDynamicFeedbackPolicy, fixedMean: number | undefined) {
     this.#policy = policy;
-    this.#shares = completeLoadShares(policy.shares);
+    this.#coefficients = completeLoadShares(policy.shares);
     this.#fixedMean = fixedMean;
     this.periodMs = policy.periodMs ?? 10_000;
   }
@@ -50,6 +50,8 @@ export class LvsDynamicFeedback implements PolicyEngine {
     const isDue = nowMs - this.#lastChangeMs >= this.periodMs;
     if (isDue) this.#lastChangeMs = nowMs;
     for (const [index, member] of members.entries()) {
+      // The trace holds the numbers behind the weight, for its explanation. `start` is the server's weight before any
+      // load is known, relative to the mean.
       const { trace } = member;
       trace.start = shares.start[index] ?? 1;
       trace.configured = shares.configured[index] ?? 1;
@@ -70,7 +72,7 @@ export class LvsDynamicFeedback implements PolicyEngine {
       isHarmful: false,
       hasMetrics: true,
       lacksLimits:
-        this.#shares.cpu > 0 &&
+        this.#coefficients.cpu > 0 &&
         members.some((member) => member.trace.isFresh && member.lastUtilisation === undefined),
     });
   }
@@ -85,7 +87,7 @@ export class LvsDynamicFeedback implements PolicyEngine {
     arrivals: number | undefined,
     means: PoolMeans,
   ): LoadInputs {
-    const { input, cpu, disk, memory, processes, response } = this.#shares;
+    const { input, cpu, disk, memory, processes, response } = this.#coefficients;
     if (!trace.isFresh || lastSample === undefined) return [];
     const all: [string, number | undefined, number][] = [
       ['new connections', ratio(arrivals, means.arrivals), input],
@@ -103,17 +105,18 @@ export class LvsDynamicFeedback implements PolicyEngine {
   #updateWeight(member: PoolMember, isDue: boolean): void {
     const { trace } = member;
     const { gain = 5, target = 0.95, scale = 10, floor = 1, threshold = 1 } = this.#policy;
-    const base = trace.start * this.#meanWeight;
-    trace.lowerLimit = floor * base;
-    trace.upperLimit = scale * base;
-    const old = member.currentShare ?? member.server.effectiveWeight ?? base;
+    const startWeight = trace.start * this.#meanWeight;
+    trace.lowerLimit = floor * startWeight;
+    trace.upperLimit = scale * startWeight;
+    // In this policy, `currentShare` holds the unrounded weight.
+    const oldWeight = member.currentShare ?? member.server.effectiveWeight ?? startWeight;
     const step =
       trace.aggregateLoad === undefined || !isDue ? 0 : gain * Math.cbrt(target - trace.aggregateLoad);
     if (isDue) trace.weightChange = step;
-    const moved = old + step;
+    const steppedWeight = oldWeight + step;
     // While metrics are stale, `fade` goes from 0 to 1, and the weight returns to the start weight.
-    const faded = moved + (base - moved) * trace.fade;
-    member.currentShare = Math.min(trace.upperLimit, Math.max(trace.lowerLimit, faded));
+    const fadedWeight = steppedWeight + (startWeight - steppedWeight) * trace.fade;
+    member.currentShare = Math.min(trace.upperLimit, Math.max(trace.lowerLimit, fadedWeight));
     trace.level = member.currentShare / this.#meanWeight;
     trace.exactWeight = member.currentShare;
     const currentWeight = member.advisedWeight ?? member.server.effectiveWeight;
@@ -132,7 +135,7 @@ interface PoolMeans {
 
 type LoadInputs = PoolMember['trace']['loads'];
 
-/** AGGREGATE_LOAD: the mean of the inputs, weighted by their shares. */
+/** Returns the aggregate load: the mean of the inputs, weighted by their coefficients. */
 function aggregate(loads: LoadInputs): number | undefined {
   const shares = loads.reduce((sum, [, , share]) => sum + share, 0);
   if (shares <= 0) return undefined;

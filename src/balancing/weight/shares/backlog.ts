@@ -26,12 +26,12 @@ export function computeBacklogFactor(stats: ConnectionStats, typicalMs: number):
   const backlogSeconds = active / completionsPerSecond - (2 * typicalMs) / 1000;
   // If requests themselves take seconds, the limit is a number of requests and not a time.
   const withinSeconds = Math.max(minCatchUpSeconds, (5 * typicalMs) / 1000);
-  const bySeconds = Math.max(minFactorBySeconds, 1 - backlogSeconds / withinSeconds);
-  const byConnectionTime = Math.max(
+  const factorByBacklogTime = Math.max(minFactorBySeconds, 1 - backlogSeconds / withinSeconds);
+  const factorByConnectionTime = Math.max(
     minFactorByConnectionTime,
     Math.sqrt((backlogRatio * typicalMs) / connectionTimeMs),
   );
-  return Math.min(1, bySeconds, byConnectionTime);
+  return Math.min(1, factorByBacklogTime, factorByConnectionTime);
 }
 
 /**
@@ -52,8 +52,9 @@ export const saturatedBelow = 0.9;
 
 /**
  * Lowers `backoffFactor` of saturated members so that each gets no more than it completes. The factor multiplies
- * `trace.relative`, the share from the server's estimated capacity. It is computed from a share of all arrivals instead
- * of stepping down, so using the same numbers twice does no harm.
+ * `trace.relative`, the share from the server's estimated capacity. It is computed from the server's fraction of all
+ * arrivals, and not lowered by a step in each call, so using the same measurements twice does no harm.
+ * @param saturated the indexes of the members that work at full capacity
  */
 export function capAtCompletions(
   members: readonly PoolMember[],
@@ -64,15 +65,15 @@ export function capAtCompletions(
   if (saturated.size === 0 || arrivals <= 0) return;
   const share = (index: number): number => (connectionStats[index]?.completionsPerSecond ?? 0) / arrivals;
   const saturatedShare = sum([...saturated].map(share));
-  let others = 0;
+  let shareOfOthers = 0;
   for (const [index, { trace, backoffFactor }] of members.entries())
-    if (!saturated.has(index)) others += trace.relative * backoffFactor;
+    if (!saturated.has(index)) shareOfOthers += trace.relative * backoffFactor;
   // If nearly all servers have a backlog, moving load between them does not help.
-  if (saturatedShare > maxSaturatedShare || others <= 0) return;
+  if (saturatedShare > maxSaturatedShare || shareOfOthers <= 0) return;
   for (const index of saturated) {
     const member = members[index];
     if (member === undefined) continue;
-    const cappedShare = (share(index) / (1 - saturatedShare)) * others;
+    const cappedShare = (share(index) / (1 - saturatedShare)) * shareOfOthers;
     const maxBackoff = cappedShare / Math.max(1e-9, member.trace.relative);
     if (maxBackoff < member.backoffFactor)
       member.backoffFactor = Math.max(maxBackoff, member.backoffFactor / 4);

@@ -16,13 +16,15 @@ export interface ResponseTime {
 export interface PoolResponseTimes {
   /** Undefined if clients keep idle connections open, so that only health checks show response times. */
   readonly connections: readonly ResponseTime[] | undefined;
+  /** The response times of the health checks. */
   readonly probes: readonly ResponseTime[];
   /** Whether connections stay open for seconds. They may be mostly idle, and then hide slow responses. */
   readonly areLong: boolean;
 }
 
 /**
- * Lowers the shares that response times do not confirm. A share is a weight relative to the mean of the pool.
+ * Lowers the shares that response times do not confirm, by each member's `confirmedFraction`. A share is a weight
+ * relative to the mean of the pool.
  *
  * A metric or a CPU limit only suggests that a server has capacity: the metric may miss half of the work, and the node
  * may have no room. The response time that clients see is the test. A server with the mean share or more may take the
@@ -30,7 +32,8 @@ export interface PoolResponseTimes {
  * unless it has more cores. A slower server loses share until this holds again.
  *
  * Conversely, a metric may understate a server's capacity because a backup job uses its CPU. If the server responds
- * faster than it could with so slow a CPU, the metric is distrusted, and its share returns to the start share.
+ * faster than it could with so slow a CPU, the metric is distrusted, and its share returns to the start share, which
+ * applies before any load is known.
  */
 export function confirmShares(
   members: readonly PoolMember[],
@@ -43,7 +46,7 @@ export function confirmShares(
   const typicalProbeMs = quantile(probes.map(msOf), median);
   const startupGain = countsConnections ? 1 + initialStartupGain * Math.exp(-ageMs / startupMs) : 1;
   const adaptationRate = steps * (countsConnections || areLong ? startupGain : wrrDamping(times));
-  const minFactor = countsConnections ? maxFallIfCounted ** startupGain : maxFall;
+  const minFactor = countsConnections ? minFallIfCounted ** startupGain : minFallFactor;
   const meanArrivals = sum(members.map(({ trace }) => trace.arrivalsPerSecond)) / members.length;
   for (const [index, member] of members.entries()) {
     const { currentShare = 1 } = member;
@@ -54,10 +57,11 @@ export function confirmShares(
     const { ms, sampleCount = 0 } = times[index] ?? {};
     // A single health check is noisy, so connections count more if there are enough of them.
     const trust = sampleCount / (sampleCount + samplesForHalfTrust);
-    // On a slow CPU each request takes longer, which the estimate already reflects.
+    // On a slow CPU each request takes longer, which the server's capacity estimate already reflects.
     const cpuCorrection = Math.min(0, Math.log(member.trace.speed));
     const referenceMs = Math.max(currentShare > largeShare ? shortMs : typicalMs, timeByChance(times[index]));
     const connectionSlowness = logTimeRatio(ms, referenceMs, usualDistanceMs) + cpuCorrection;
+    // How much slower the server is than allowed; negative if it is faster.
     const excess =
       connections === undefined
         ? keptOpenGain * probeExcess
@@ -73,7 +77,7 @@ export function confirmShares(
     // slowness says nothing of its capacity.
     const getsExcessArrivals =
       hasIdleConnections && member.trace.arrivalsPerSecond > Math.max(1, currentShare) * meanArrivals;
-    const maxFactor = hasStaleMetrics ? 1 : maxRise;
+    const maxFactor = hasStaleMetrics ? 1 : maxRiseFactor;
     member.confirmedFraction *= clamp(
       Math.exp(-gain * adaptationRate * excess),
       getsExcessArrivals ? 1 : minFactor,
@@ -98,6 +102,7 @@ export function confirmShares(
  * @param logSlowness the logarithm of its response time relative to the typical one
  */
 function updateDistrust(member: PoolMember, logSlowness: number, steps: number): void {
+  // `cost` is the CPU that a connection takes according to the metric, as a multiple of the typical.
   const cost = Math.log(member.trace.cost);
   const missingSlowness = minVisibleCost * cost - logSlowness;
   member.metricDistrust = Math.min(
@@ -120,7 +125,7 @@ export function confirmedWithoutNoise({ confirmedFraction, trace }: PoolMember):
 export interface ConfirmOptions {
   /** The time since the last call, in units of the usual period. */
   readonly steps: number;
-  /** How long the pool has been known. In its first minute nothing is confirmed, so shares adapt faster. */
+  /** How long the pool has been known. In its first minute no share has been confirmed yet, so shares adapt faster. */
   readonly ageMs: number;
   /**
    * Whether the scheduler counts connections. It then diverts connections before a server gets slow, so a larger server
@@ -138,13 +143,13 @@ export interface ConfirmOptions {
 export function deferUnconfirmedGains(members: readonly PoolMember[]): void {
   for (const member of members) {
     const { relative, start } = member.trace;
-    const claimed = Math.max(relative, start);
+    const unconfirmedShare = Math.max(relative, start);
     // The first value comes from the weight in the kernels, or from the start share, and needs no confirmation.
     member.confirmedFraction = Math.min(
       1,
-      (member.confirmedFraction * (member.claimedShare ?? claimed)) / claimed,
+      (member.confirmedFraction * (member.claimedShare ?? unconfirmedShare)) / unconfirmedShare,
     );
-    member.claimedShare = claimed;
+    member.claimedShare = unconfirmedShare;
   }
 }
 
@@ -187,11 +192,11 @@ function normalize(members: readonly PoolMember[]): void {
   const sorted = members
     .map(({ confirmedFraction }) => Math.min(1, confirmedFraction))
     .toSorted((a, b) => a - b);
-  const usual = sorted[Math.ceil((sorted.length - 1) * referenceQuantile)] ?? 1;
+  const referenceFraction = sorted[Math.ceil((sorted.length - 1) * referenceQuantile)] ?? 1;
   for (const member of members)
     member.confirmedFraction = Math.min(
       member.isFailingFast ? failFastCap : 1,
-      member.confirmedFraction / usual,
+      member.confirmedFraction / referenceFraction,
     );
 }
 
@@ -227,15 +232,20 @@ const keptOpenGain = 0.3;
 /** The gain for health checks if connections stay open for only seconds, and so follow a weight sooner. */
 const longLivedGain = 0.5;
 const samplesForHalfTrust = 10;
+/** This many open connections may be seen on a server by chance. */
 const seenByChance = 3;
-const maxRise = 1.05;
-const maxFall = 0.8;
+/** The limits of the factor by which `confirmedFraction` changes in one step. */
+const maxRiseFactor = 1.05;
+const minFallFactor = 0.8;
 /** A scheduler that counts connections avoids a hung server by itself. A low weight would only keep it idle later. */
-const maxFallIfCounted = 0.93;
+const minFallIfCounted = 0.93;
 /** Without a floor, a server that was slow for an hour would need hours to recover. */
 const minConfirmed = 0.1;
 const referenceQuantile = 0.6;
-/** The cap for a server that fails fast. `sed` sends nearly everything to an idle server with the highest weight. */
+/**
+ * The cap for a server that responds so fast that it is probably failing. `sed` sends nearly everything to an idle
+ * server with the highest weight.
+ */
 const failFastCap = 0.8;
 /** Differences below this are network noise. */
 const networkMs = 1;

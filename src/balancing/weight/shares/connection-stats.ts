@@ -15,17 +15,20 @@ export interface ConnectionStats {
   readonly active: number;
 }
 
-/** Collects the response times of each server, from connections and from health checks. */
+/**
+ * Collects the response times of each server of a pool (one virtual service), from connections and from health checks.
+ * If clients keep their connections open (`areKeptOpen`), only the health checks count.
+ */
 export function collectResponseTimes(
   members: readonly PoolMember[],
   connectionStats: readonly ConnectionStats[],
   { nowMs, areKeptOpen }: { readonly nowMs: number; readonly areKeptOpen: boolean },
 ): PoolResponseTimes {
-  const pool = summarizeConnectionTimes(connectionStats);
+  const poolTimes = summarizeConnectionTimes(connectionStats);
   return {
-    connections: areKeptOpen || pool === undefined ? undefined : toResponseTimes(connectionStats),
-    probes: members.map(({ responses }) => ({ ms: responses.meanMs(nowMs), sampleCount: Infinity })),
-    areLong: areKeptOpen || (pool?.shortMs ?? 0) > longMs,
+    connections: areKeptOpen || poolTimes === undefined ? undefined : toResponseTimes(connectionStats),
+    probes: members.map(({ checkTimes }) => ({ ms: checkTimes.meanMs(nowMs), sampleCount: Infinity })),
+    areLong: areKeptOpen || (poolTimes?.shortMs ?? 0) > longMs,
   };
 }
 
@@ -95,9 +98,16 @@ export function hasHeadroom(connectionTimeMs: number | undefined, { shortMs }: P
 }
 
 /** Whether a new server keeps up with the others, with enough confidence. */
-export function isAsFastAsOthers(stats: ConnectionStats, pool: PoolConnectionTimes | undefined): boolean {
+export function isAsFastAsOthers(
+  stats: ConnectionStats,
+  poolTimes: PoolConnectionTimes | undefined,
+): boolean {
   const { connectionTimeMs = Infinity } = stats;
-  return pool !== undefined && certaintyOf(stats) > minCertainty && connectionTimeMs < 1.3 * pool.typicalMs;
+  return (
+    poolTimes !== undefined &&
+    certaintyOf(stats) > minCertainty &&
+    connectionTimeMs < 1.3 * poolTimes.typicalMs
+  );
 }
 
 /** Whether connections stay open much longer on one server than on the others, with enough confidence. */

@@ -2,7 +2,9 @@ import { usualDistanceMs, type PoolResponseTimes, type ResponseTime } from './co
 import type { Pool } from '../member/member.ts';
 
 /**
- * How well CPU limits predict the capacity of the servers of a pool, from 0 (not at all) to 1 (fully).
+ * How well CPU limits predict the capacity of the servers of a pool, from 0 (not at all) to 1 (fully). A server's start
+ * share is its weight relative to the mean before any load is known, and normally follows its CPU limit. A server is
+ * large if that share is above 1.
  *
  * A server with more cores responds at least as fast as a small one, if it can use them. If the large servers respond
  * more slowly, the program is single-threaded, or the nodes have no room. That is a property of the whole pool: it
@@ -17,46 +19,57 @@ export class CpuLimitTrust {
     return start.map((share) => (origin === 'CpuLimits' ? (share / smallest) ** (this.#trust - 1) : 1));
   }
 
-  /** @param steps the time since the last call, in units of the usual period */
+  /**
+   * Adjusts the trust from the response times of connections. If connections are long (`areLong`), those of health
+   * checks (`probes`) count too.
+   * @param steps the time since the last call, in units of the usual period of 5 s
+   */
   learn(pool: Pool, { connections = [], probes, areLong }: PoolResponseTimes, steps: number): void {
     const { start } = pool.shares;
     const spread = Math.log(Math.max(...start) / Math.min(...start));
     if (spread < minSpread) return;
-    const gap = measureGap(pool, connections) + (areLong ? probeGain * measureGap(pool, probes) : 0);
+    const slownessOfLarge =
+      measureSlownessOfLarge(pool, connections) +
+      (areLong ? probeGain * measureSlownessOfLarge(pool, probes) : 0);
     const excess = Math.max(
       -maxRise,
-      Math.min(maxFall, gap + lostShareGain * measureLoss(pool) - recoveryPerStep),
+      Math.min(maxFall, slownessOfLarge + lostShareGain * measureLostShare(pool) - recoveryPerStep),
     );
     this.#trust = Math.max(0, Math.min(1, this.#trust - (gain * steps * excess) / spread));
   }
 }
 
 /** The log ratio of the response times of a typical large and a typical small server, beyond what chance explains. */
-function measureGap({ members, shares: { start } }: Pool, times: readonly ResponseTime[]): number {
-  const known = times.flatMap(({ ms, sampleCount, active = Infinity }, index) => {
+function measureSlownessOfLarge(
+  { members, shares: { start } }: Pool,
+  times: readonly ResponseTime[],
+): number {
+  const measuredServers = times.flatMap(({ ms, sampleCount, active = Infinity }, index) => {
     if (ms === undefined) return [];
     const isLarge = isLargeAt(start, index);
-    // On a slow CPU each request takes longer, which the estimate already reflects.
+    // On a slow CPU each request takes longer, which the server's capacity estimate already reflects.
     const speed = isLarge ? Math.min(1, members[index]?.trace.speed ?? 1) : 1;
-    return [{ isLarge, ms: ms * speed + usualDistanceMs, seen: sampleCount, active }];
+    return [{ isLarge, ms: ms * speed + usualDistanceMs, sampleCount, active }];
   });
   const [large, small] = [true, false].map((isLarge) => {
-    const sorted = known.filter((server) => server.isLarge === isLarge).toSorted((a, b) => a.ms - b.ms);
+    const sorted = measuredServers
+      .filter((server) => server.isLarge === isLarge)
+      .toSorted((a, b) => a.ms - b.ms);
     return sorted[Math.floor((sorted.length - 1) / 2)];
   });
   if (large === undefined || small === undefined) return 0;
-  const gap = Math.log(large.ms / small.ms);
-  const chance = 1 / Math.sqrt(large.seen + 1);
-  if (gap <= 0) return Math.min(0, gap + chance);
+  const logRatio = Math.log(large.ms / small.ms);
+  const chance = 1 / Math.sqrt(large.sampleCount + 1);
+  if (logRatio <= 0) return Math.min(0, logRatio + chance);
   // Requests that do not overlap need no second core.
-  return Math.max(0, Math.min(gap - chance, Math.log(large.active)));
+  return Math.max(0, Math.min(logRatio - chance, Math.log(large.active)));
 }
 
 /**
  * The log ratio of the share that large servers have already lost one by one for slow responses (`confirmedFraction`).
- * That loss makes them respond faster, and so would hide the gap that `measureGap` looks for.
+ * That loss makes them respond faster, and so would hide the slowness that `measureSlownessOfLarge` looks for.
  */
-function measureLoss({ members, shares: { start } }: Pool): number {
+function measureLostShare({ members, shares: { start } }: Pool): number {
   const [large = 1, small = 1] = [true, false].map((isLarge) => {
     const group = members.filter((_, index) => isLargeAt(start, index) === isLarge);
     return group.map(({ confirmedFraction }) => confirmedFraction).toSorted((a, b) => a - b)[

@@ -13,7 +13,7 @@ export class FastFailureDetector {
   /**
    * Sets `isFailingFast` of each member.
    *
-   * @param steps the time since the last call, in units of the usual period
+   * @param steps the time since the last call, in units of the usual period of 5 s
    * @returns the statistics, with an ordinary connection time for failing servers, which would otherwise make the
    * others look slow
    */
@@ -23,6 +23,7 @@ export class FastFailureDetector {
     steps: number,
   ): readonly ConnectionStats[] {
     const times = toResponseTimes(connectionStats);
+    // The connection time of the fastest quarter of the servers.
     const shortMs = summarizeConnectionTimes(connectionStats)?.shortMs;
     const slowestMs = Math.max(...times.map(({ ms = 0 }) => ms));
     const baselineMs = Math.min(Math.max(this.#baselineMs, shortMs ?? 0), slowestMs);

@@ -17,10 +17,11 @@ export function divideGroupShares(
   groups: readonly (readonly PoolMember[])[],
   meanWeight: number,
 ): ReadonlyMap<PoolMember, number> {
-  const all = groups.flat();
+  const allMembers = groups.flat();
   // The smallest share becomes a whole number, because rounding would change it most.
-  const smallest = Math.min(...all.map(configuredOf));
-  const scale = wholeWeight((meanWeight * all.length * smallest) / sum(all.map(configuredOf))) / smallest;
+  const smallest = Math.min(...allMembers.map(configuredOf));
+  const scale =
+    wholeWeight((meanWeight * allMembers.length * smallest) / sum(allMembers.map(configuredOf))) / smallest;
   return new Map(
     groups.flatMap((group) => {
       const factor = (scale * sum(group.map(configuredOf))) / sum(group.map(advisedOf));

@@ -2,8 +2,9 @@ import type { PoolMember } from '../member/member.ts';
 
 /**
  * Detects whether computed weights do harm, that is, whether clients wait longer than they would with the start
- * weights. Both are compared at the same moment, so a change in traffic does not matter. After a minute of harm, the
- * start weights are used for five minutes, and for twice as long on each recurrence.
+ * weights, which apply before any load is known. Both are compared at the same moment, so a change in traffic does not
+ * matter. After a minute of harm, the start weights are used for five minutes, and for twice as long on each
+ * recurrence.
  */
 export class HarmDetector {
   #worseSinceMs: number | undefined;
@@ -28,16 +29,17 @@ export class HarmDetector {
 
 /**
  * Whether the mean response time, weighted by the computed shares, is clearly above the one weighted by the start
- * shares. It uses the times of health checks, or of connections if there are no checks.
+ * shares. A share is a weight relative to the mean of all servers. It uses the times of health checks, or of
+ * connections if there are no checks.
  */
 function isWorse(members: readonly PoolMember[], nowMs: number): boolean {
   const sums = { timeByCurrent: 0, currentShares: 0, timeByStart: 0, startShares: 0 };
-  for (const { responses, trace, currentShare } of members) {
-    const timeMs = responses.meanMs(nowMs) ?? trace.connectionTimeMs;
+  for (const { checkTimes, trace, currentShare } of members) {
+    const timeMs = checkTimes.meanMs(nowMs) ?? trace.connectionTimeMs;
     if (timeMs === undefined || currentShare === undefined) return false;
     sums.timeByCurrent += currentShare * timeMs;
     sums.currentShares += currentShare;
-    // `factor` is the configured weight, where the policy applies that as a fixed factor.
+    // `factor` is the configured weight if the policy applies that as a fixed factor, and otherwise 1.
     sums.timeByStart += trace.start * trace.factor * timeMs;
     sums.startShares += trace.start * trace.factor;
   }

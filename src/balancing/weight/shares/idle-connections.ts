@@ -15,6 +15,7 @@ export class IdleConnections {
    * scheduler can hold the count of one server steady, but not the sum of all.
    */
   readonly #pool = { open: 0, running: 0, arrivals: 0 };
+  /** Whether many connections last for seconds, so that they are the load and not idle ones beside it. */
   #areLong = true;
   /** Whether far more connections are open than requests explain. */
   areMany = false;
@@ -22,6 +23,7 @@ export class IdleConnections {
   /**
    * Returns the statistics without idle connections.
    * @param probes the response times of health checks to which the application itself responds
+   * @param countsConnections whether the scheduler counts connections, as `wlc` does
    */
   subtract(
     members: readonly PoolMember[],
@@ -30,13 +32,15 @@ export class IdleConnections {
     nowMs: number,
     countsConnections = false,
   ): readonly ConnectionStats[] {
-    const counts = members.map(({ connections }) => connections.recentActive(nowMs));
+    const recentCounts = members.map(({ connections }) => connections.recentActive(nowMs));
     const slowness = compareProbes(probes, quantile(probes, 0.5));
     const pool = this.#pool;
-    const open = sum(counts.map((serverCounts, index) => quantile(serverCounts, 0) / (slowness[index] ?? 1)));
+    const open = sum(
+      recentCounts.map((serverCounts, index) => quantile(serverCounts, 0) / (slowness[index] ?? 1)),
+    );
     pool.open += gain * (open - pool.open);
     const arrivals = sum(connectionStats.map((stats) => stats.arrivalsPerSecond));
-    pool.running += gain * (Math.min(arrivals, varianceOf(addUp(counts))) - pool.running);
+    pool.running += gain * (Math.min(arrivals, varianceOf(addUp(recentCounts))) - pool.running);
     pool.arrivals += gain * (arrivals - pool.arrivals);
     const isBrief = pool.open < shortSeconds * pool.arrivals;
     const maxLongFraction = isBrief
@@ -51,9 +55,9 @@ export class IdleConnections {
         ? connectionStats
         : limitByProbes(connectionStats, slowness);
     // A scheduler that counts connections can hold one count so steady that its server would seem to fail fast.
-    const minRunning = countsConnections ? quantile(counts.map(estimateRunning), 0.5) / 2 : 0;
+    const minRunning = countsConnections ? quantile(recentCounts.map(estimateRunning), 0.5) / 2 : 0;
     const withoutIdleStats = connectionStats.map((stats, index) =>
-      withoutIdle(stats, counts[index] ?? [], minRunning),
+      withoutIdle(stats, recentCounts[index] ?? [], minRunning),
     );
     if (this.areMany)
       return restoreBacklogs(limitByProbes(withoutIdleStats, slowness), connectionStats, slowness);
@@ -62,9 +66,9 @@ export class IdleConnections {
       0.25,
     );
     // If most servers have a backlog, the typical health check is slow too.
-    const toFastest = compareProbes(probes, quantile(probes, 0));
+    const slownessToFastest = compareProbes(probes, quantile(probes, 0));
     return connectionStats.map((stats, index) =>
-      hasIdle(counts[index] ?? [], toFastest[index])
+      hasIdle(recentCounts[index] ?? [], slownessToFastest[index])
         ? capConnectionTime(stats, Math.max(fastMs, withoutIdleStats[index]?.connectionTimeMs ?? 0))
         : stats,
     );
@@ -76,7 +80,7 @@ const gain = 0.2;
 const varianceError = 3;
 /**
  * Connections count as long when this fraction of them lasts over a second. `toEnter` and `toLeave` give hysteresis.
- * `ofBrief` applies while the mean duration is short, because a backlog raises the fraction too.
+ * `ofBrief` applies instead while the mean duration is below `shortSeconds`, because a backlog raises the fraction too.
  */
 const longFraction = { toEnter: 0.25, toLeave: 0.15, ofBrief: 0.5 };
 /** Limits for the mean duration of a connection. */
@@ -112,6 +116,7 @@ function hasIdle(counts: readonly number[], slowness: number | undefined): boole
   return minCount >= 1 && minCount <= fewIdle && fractionAtMin > (hasFastChecks ? 0.1 : 0.2);
 }
 
+/** Estimates how many requests are running, from the recent counts of open connections. */
 function estimateRunning(counts: readonly number[]): number {
   return Math.min(sum(counts) / counts.length - Math.min(...counts), varianceError * varianceOf(counts)) || 0;
 }
@@ -177,6 +182,7 @@ function varianceOf(counts: readonly number[]): number {
   );
 }
 
+/** Adds up the counts of all servers, reading by reading. */
 function addUp(series: readonly (readonly number[])[]): readonly number[] {
   const sums: number[] = [];
   for (const counts of series)

@@ -1,7 +1,8 @@
 import type { Pool } from '../member/member.ts';
 
 /**
- * Limits the learnt capacities to what is plausible.
+ * Limits the learnt capacities (`learner.estimate`, in connections per second at full CPU) to what is plausible. The
+ * size of a server is its CPU limit, or without limits its share before any load is known.
  *
  * A connection costs about the same CPU on every server of a pool, because all do the same work; CPUs differ by less
  * than half. So a server that needs much less than the others has no better CPU: it fails its requests fast, or its
@@ -17,26 +18,28 @@ export function toPlausibleEstimates({ members, shares }: Pool): readonly Plausi
       ? undefined
       : learner.estimate / (sizes[index] ?? 1);
   });
-  const known = speeds
+  const knownSpeeds = speeds
     .flatMap((speed, index) => (speed === undefined || members[index]?.isFailingFast === true ? [] : [speed]))
     .toSorted((a, b) => a - b);
   // Of two servers, the faster one is the reference, because the other may be degraded.
-  const typical = known[Math.floor(known.length / 2)] ?? 0;
+  const typicalSpeed = knownSpeeds[Math.floor(knownSpeeds.length / 2)] ?? 0;
   return members.map(({ learner: { estimate }, metricDistrust }, index) => {
     const measuredSpeed = speeds[index];
     if (measuredSpeed === undefined) return { estimate, speed: undefined };
-    const speed = Math.min(maxSpeedRatio, Math.max(1 / maxSpeedRatio, measuredSpeed / typical));
-    if (measuredSpeed < typical) {
-      const ignoredSlowness = (measuredSpeed / typical) ** metricDistrust;
+    const speed = Math.min(maxSpeedRatio, Math.max(1 / maxSpeedRatio, measuredSpeed / typicalSpeed));
+    if (measuredSpeed < typicalSpeed) {
+      // `metricDistrust` goes from 0 to 1. At 1, response times have refuted the slowness, and it is wholly ignored.
+      const ignoredSlowness = (measuredSpeed / typicalSpeed) ** metricDistrust;
       return {
         estimate: (measuredSpeed / ignoredSlowness) * (sizes[index] ?? 1),
         speed,
-        cost: typical / measuredSpeed,
+        cost: typicalSpeed / measuredSpeed,
       };
     }
-    if (measuredSpeed <= maxSpeedRatio * typical) return { estimate, speed };
+    if (measuredSpeed <= maxSpeedRatio * typicalSpeed) return { estimate, speed };
     return {
-      estimate: Math.max(typical, 2 * maxSpeedRatio * typical - measuredSpeed) * (sizes[index] ?? 1),
+      estimate:
+        Math.max(typicalSpeed, 2 * maxSpeedRatio * typicalSpeed - measuredSpeed) * (sizes[index] ?? 1),
       speed,
     };
   });

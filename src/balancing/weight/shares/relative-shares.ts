@@ -3,27 +3,28 @@ import type { Pool } from '../member/member.ts';
 import { toShares } from '../member/start-shares.ts';
 
 /**
- * Sets `trace.relative`: the capacity of each server relative to the mean of the pool. A server without an estimate
- * keeps its start share. One with stale metrics returns to it as `trace.fade` goes from 0 to 1.
+ * Sets `trace.relative`: the capacity of each server relative to the mean of the pool. The trace holds the numbers
+ * behind a server's weight. A server without an estimate keeps its start share, which is its relative weight before any
+ * load is known. One with stale metrics returns to that share as `trace.fade` goes from 0 to 1.
  *
- * @param usable the fraction of each server's CPU limit that counts
+ * @param usableFractions the fraction of each server's CPU limit that counts
  * @param ignoredLogRatio a difference from the start share below this hardly counts
  */
 export function setRelativeCapacities(
   { members, shares }: Pool,
   nowMs: number,
-  usable: readonly number[],
+  usableFractions: readonly number[],
   ignoredLogRatio: number,
 ): void {
-  const plausible = toPlausibleEstimates({ members, shares });
-  const starts = toShares(shares.start.map((start, index) => start * (usable[index] ?? 1)));
+  const plausibleEstimates = toPlausibleEstimates({ members, shares });
+  const startShares = toShares(shares.start.map((start, index) => start * (usableFractions[index] ?? 1)));
   let estimateSum = 0;
   let shareSum = 0;
   for (const [index, { trace, fallbackShare }] of members.entries()) {
-    trace.start = starts[index] ?? 1;
+    trace.start = startShares[index] ?? 1;
     trace.configured = shares.configured[index] ?? 1;
-    trace.usable = usable[index] ?? 1;
-    const estimate = plausible[index]?.estimate;
+    trace.usable = usableFractions[index] ?? 1;
+    const estimate = plausibleEstimates[index]?.estimate;
     if (estimate === undefined) continue;
     estimateSum += estimate * trace.usable;
     shareSum += fallbackShare ?? trace.start;
@@ -31,9 +32,10 @@ export function setRelativeCapacities(
   const toShare = (estimate: number | undefined): number | undefined =>
     estimate === undefined || estimateSum === 0 ? undefined : (estimate / estimateSum) * shareSum;
   for (const [index, member] of members.entries()) {
-    const { trace, fallbackShare, lastSample, learner, responses } = member;
-    const { estimate, speed, cost = 1 } = plausible[index] ?? {};
+    const { trace, fallbackShare, lastSample, learner, checkTimes } = member;
+    const { estimate, speed, cost = 1 } = plausibleEstimates[index] ?? {};
     trace.estimate = toShare(estimate === undefined ? undefined : estimate * trace.usable);
+    // `fallbackShare` comes from the weight that the kernels had, and stands in until there is an estimate.
     const estimatedShare = trace.estimate ?? fallbackShare ?? trace.start;
     trace.speed = speed ?? 1;
     trace.cost = cost;
@@ -43,8 +45,8 @@ export function setRelativeCapacities(
         : trustIn(Math.log(estimatedShare / trace.start), learner.variation, ignoredLogRatio);
     // A geometric mean of the estimate and the start share, weighted by the trust in the estimate.
     const trustedShare = estimatedShare ** trace.trust * trace.start ** (1 - trace.trust);
-    const reported = trace.isFresh ? Math.min(1, lastSample?.failing ?? 0) : 0;
-    trace.failing = Math.max(reported, responses.failing(nowMs));
+    const reportedFailing = trace.isFresh ? Math.min(1, lastSample?.failing ?? 0) : 0;
+    trace.failing = Math.max(reportedFailing, checkTimes.failing(nowMs));
     trace.relative = trustedShare ** (1 - trace.fade) * trace.start ** trace.fade * (1 - trace.failing);
   }
 }

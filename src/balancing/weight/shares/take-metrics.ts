@@ -8,12 +8,13 @@ import type { MetricRejection, MetricSample } from '../types.ts';
 export type WorkUnit = 'Completions' | 'ConnectionSeconds';
 
 /**
- * Combines each sample with the connections of exactly the same window and passes both to the learner of the server.
- * A sample waits until the totals of its whole window are known, but not for ever: the totals of a server without
- * connections do not change.
+ * Combines each metric sample with the connections of exactly the same window, and passes both to the server's
+ * `learner`, which estimates its capacity. A sample waits until the connection totals of its whole window are known,
+ * but not for ever: the totals of a server without connections do not change.
  */
 export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: WorkUnit): void {
   const openSeconds = measureOpenTime(members);
+  // The size of a server is its CPU limit, or without limits its relative weight before any load is known.
   const sizes = shares.capacities ?? shares.start;
   const speeds = members.map(
     ({ learner: { estimate } }, index) => estimate && estimate / (sizes[index] ?? 1),
@@ -26,7 +27,7 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
   };
   for (const [index, member] of members.entries()) {
     const { untilMs } = member.connections.knownSpan(nowMs, 'Pod');
-    member.intake.take(nowMs, Math.max(untilMs, nowMs - maxWaitMs), (sample, fault) => {
+    member.metricIntake.take(nowMs, Math.max(untilMs, nowMs - maxWaitMs), (sample, fault) => {
       const rejection = fault ?? learnFrom(member, sample, { ...poolContext, cores: sizes[index] });
       if (rejection !== 'SeenBefore') member.lastRejection = rejection;
       if (rejection !== undefined && rejection !== 'SeenBefore') member.pendingRejections.push(rejection);
@@ -44,7 +45,7 @@ interface SampleContext {
   readonly hasTrueCapacities: boolean;
   readonly unit: WorkUnit;
   readonly openSeconds: number;
-  /** The typical estimate for one core, or 0 if there is none. */
+  /** The capacity estimate of a typical server for one core, or 0 if there is none. */
   readonly speed: number;
 }
 
@@ -61,8 +62,8 @@ function learnFrom(
   const utilisation = sample.utilisation ?? ratio(cpuCores, cores);
   if (utilisation === undefined) return 'NothingToCompareWith';
   const isTrueFraction = hasTrueCapacities || sample.utilisation !== undefined;
-  const ofLimit = sample.utilisation ?? ratio(cpuCores, member.server.cpuLimitCores) ?? 0;
-  if (ofLimit > maxUtilisation) return 'Huge';
+  const fractionOfLimit = sample.utilisation ?? ratio(cpuCores, member.server.cpuLimitCores) ?? 0;
+  if (fractionOfLimit > maxUtilisation) return 'Huge';
   const flow = member.connections.flowBetween(fromMs, timestampMs, 'Pod');
   if (flow === undefined) return 'NotWatched';
   member.lastUtilisation = isTrueFraction ? utilisation : undefined;
@@ -82,7 +83,7 @@ function learnFrom(
 function longConnectionWork(
   { meanActive, spanMs, arrivals }: ConnectionFlow,
   openSeconds: number,
-  typical: number,
+  typicalWork: number,
 ): number {
   const byOpenTime = (meanActive * spanMs) / 1000;
   if (!(openSeconds > 0 && Number.isFinite(openSeconds))) return byOpenTime;
@@ -91,7 +92,7 @@ function longConnectionWork(
     byOpenTime +
     (byOpenTime / (byOpenTime + fewArrivals * openSeconds)) * (arrivals * openSeconds - byOpenTime);
   return clamp(
-    typical || (byOpenTime + byArrivals) / 2,
+    typicalWork || (byOpenTime + byArrivals) / 2,
     Math.min(byOpenTime, byArrivals),
     Math.max(byOpenTime, byArrivals),
   );

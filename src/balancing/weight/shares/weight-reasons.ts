@@ -23,18 +23,24 @@ export const weightReasons: Readonly<Record<WeightReason, string>> = {
 };
 
 interface OutcomeFacts extends Freshness {
+  /** Whether a director has reported connection counts lately. */
   readonly hasReadings: boolean;
+  /** Whether there is too little load to compare the servers. */
   readonly isIdle: boolean;
   /** Whether nothing shows how fast the servers respond, so that their metrics cannot be verified. */
   readonly isUnverifiable: boolean;
   /** Whether computed weights made the pool slower. */
   readonly isHarmful: boolean;
+  /** Whether the policy uses metrics at all. */
   readonly hasMetrics: boolean;
   /** Whether the policy ignores CPU usage, because no limit says how much is full. */
   readonly lacksLimits?: boolean;
 }
 
-/** The reason of each member, and of the pool as a whole. */
+/**
+ * Sets the reason for the weight of each server in its trace, and returns the reason and message for the whole pool.
+ * `isPanic` means that most servers lack fresh metrics.
+ */
 export function explainOutcome(members: readonly PoolMember[], facts: OutcomeFacts): PolicyOutcome {
   for (const member of members) member.trace.reason = reasonOf(member, facts);
   const reason = reasonOfPool(members, facts);

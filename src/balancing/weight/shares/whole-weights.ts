@@ -1,4 +1,4 @@
-/** Converts a target share to a weight in the kernel. */
+/** Converts a target share, which is a weight relative to the mean of all servers, to a weight in the kernel. */
 import type { PoolMember } from '../member/member.ts';
 
 /**
@@ -7,13 +7,13 @@ import type { PoolMember } from '../member/member.ts';
  */
 export function limitStep(
   currentShare: number | undefined,
-  wanted: number,
+  targetShare: number,
   steps: number,
   isSaturated: boolean,
 ): number {
-  if (currentShare === undefined || currentShare <= 0) return wanted;
+  if (currentShare === undefined || currentShare <= 0) return targetShare;
   const minShare = currentShare / (isSaturated ? 4 : 2) ** steps;
-  return Math.min(Math.max(wanted, minShare), currentShare * 1.5 ** steps);
+  return Math.min(Math.max(targetShare, minShare), currentShare * 1.5 ** steps);
 }
 
 /** Whether a weight changed enough to be written. Under wrr, each write makes the kernel restart its round. */
@@ -33,11 +33,11 @@ function isWorthWriting(exact: number, kernelWeight: number | undefined, minChan
 export function chooseWeight(member: PoolMember, minChange: number): boolean {
   const { exactWeight, fade, level, start, factor } = member.trace;
   const currentWeight = member.advisedWeight ?? member.server.effectiveWeight;
-  // `fade` is 1 when metrics have been stale for so long that only the start share counts. `level` is the present
-  // share.
+  // `fade` is 1 when metrics have been stale for so long that only `start` counts, the share before any load is known.
+  // `level` is the present share, and `factor` the configured weight if that is a fixed factor.
   const hasReturned = fade === 1 && Math.abs(level - start * factor) < 1e-9;
-  const isWanted = hasReturned || isWorthWriting(exactWeight, currentWeight, minChange);
-  member.advisedWeight = isWanted || currentWeight === undefined ? wholeWeight(exactWeight) : currentWeight;
+  const mustWrite = hasReturned || isWorthWriting(exactWeight, currentWeight, minChange);
+  member.advisedWeight = mustWrite || currentWeight === undefined ? wholeWeight(exactWeight) : currentWeight;
   return member.advisedWeight !== currentWeight;
 }
 

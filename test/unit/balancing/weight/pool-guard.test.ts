@@ -19,8 +19,8 @@ function restsOf(probesMs: readonly number[], seconds: number): number[] {
   const rests: number[] = [];
   let wasResting = false;
   for (let now = 0; now < seconds * 1000; now += 5000) {
-    for (const [index, { responses }] of members.entries())
-      responses.add({ atMs: now, probeMs: probesMs[index] ?? 0 });
+    for (const [index, { checkTimes }] of members.entries())
+      checkTimes.add({ atMs: now, probeMs: probesMs[index] ?? 0 });
     const isResting = guard.evaluate(members, now);
     if (isResting) rests.push((wasResting ? (rests.pop() ?? 0) : 0) + 5);
     wasResting = isResting;

@@ -9,7 +9,7 @@ export const grpcHealthPath = '/grpc.health.v1.Health/Check';
 export const maxGrpcResponseBytes = 1024;
 
 const frameHeader = 5;
-const serving = 1;
+const statusServing = 1;
 /** Tag of field 1 with wire type 2 (bytes). */
 const serviceTag = 0x0a;
 
@@ -30,14 +30,14 @@ export function checkGrpcHealthResponse(frame: Uint8Array): FailureReason | unde
   const status = readStatus(frame.subarray(frameHeader));
   if (status === undefined) return 'AnswerMalformed';
   // SERVICE_UNKNOWN is meant for Watch, but some servers may send it here.
-  return status === serving ? undefined : status === 3 ? 'ServiceUnknown' : 'NotServing';
+  return status === statusServing ? undefined : status === 3 ? 'ServiceUnknown' : 'NotServing';
 }
 
 /** Returns the last field 1 of the message, 0 (UNKNOWN) if there is none, or undefined if the message is malformed. */
 function readStatus(message: Uint8Array): number | undefined {
   let status = 0;
   let at = 0;
-  const next = (): number | undefined => {
+  const readVarint = (): number | undefined => {
     let value = 0;
     for (let shift = 0; shift < 70; shift += 7) {
       const byte = message[at++];
@@ -49,11 +49,13 @@ function readStatus(message: Uint8Array): number | undefined {
     return undefined;
   };
   while (at < message.length) {
-    const tag = next();
+    const tag = readVarint();
     if (tag === undefined || tag >> 3 === 0) return undefined;
+    // The low three bits of a tag are the protobuf wire type: varint (0), 64 bits (1), length-delimited (2) or 32 bits
+    // (5).
     switch (tag & 7) {
       case 0: {
-        const value = next();
+        const value = readVarint();
         if (value === undefined) return undefined;
         if (tag >> 3 === 1) status = value;
         break;
@@ -62,7 +64,7 @@ function readStatus(message: Uint8Array): number | undefined {
         at += 8;
         break;
       case 2: {
-        const length = next();
+        const length = readVarint();
         if (length === undefined) return undefined;
         at += length;
         break;

@@ -58,21 +58,21 @@ export class HttpResponseReader {
         const isTooLarge = this.#pending.length > headLimit;
         return {
           progress: isTooLarge ? { kind: 'failed', reason: 'AnswerTooLarge' } : reading,
-          rest: nothing,
+          rest: noBytes,
         };
       }
-      if (end > headLimit) return { progress: { kind: 'failed', reason: 'AnswerTooLarge' }, rest: nothing };
+      if (end > headLimit) return { progress: { kind: 'failed', reason: 'AnswerTooLarge' }, rest: noBytes };
       const head = parseHead(this.#pending.subarray(0, end));
       this.#pending = this.#pending.subarray(end);
-      if (head === undefined) return { progress: malformed, rest: nothing };
+      if (head === undefined) return { progress: malformed, rest: noBytes };
       if (head.status >= 200 || head.status === 101) {
         this.#framing = framingOf(head, this.#isHead);
-        if (this.#framing === undefined) return { progress: malformed, rest: nothing };
+        if (this.#framing === undefined) return { progress: malformed, rest: noBytes };
         const rest = this.#pending;
-        this.#pending = nothing;
+        this.#pending = noBytes;
         return { progress: { kind: 'head', status: head.status }, rest };
       }
-      if (++this.#informational > informationalLimit) return { progress: malformed, rest: nothing };
+      if (++this.#informational > informationalLimit) return { progress: malformed, rest: noBytes };
     }
   }
 
@@ -147,7 +147,7 @@ export class HttpResponseReader {
   }
 }
 
-const nothing = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 function concatenate(a: Uint8Array, b: Uint8Array): Uint8Array {
   const whole = new Uint8Array(a.length + b.length);

@@ -40,7 +40,7 @@ const maxSteps = 512;
 /** Sets all empty-width flags, so that both a line and the text begin here. */
 const beginOfText = { context: () => ~0 };
 const endOfText = -1;
-const anywhere = 0;
+const unanchored = 0;
 
 /** Loaded for the first pattern, because most checks have none. */
 function loadRe2(): typeof Re2 {
@@ -115,7 +115,7 @@ function begin(automaton: Automaton): State {
 
 function step(automaton: Automaton, state: State, character: number): State {
   const characterClass = character === endOfText ? automaton.numClasses : automaton.runeClass(character);
-  const next = automaton.step(state, characterClass, character, anywhere);
+  const next = automaton.step(state, characterClass, character, unanchored);
   assert(next !== null, 'the automaton of a pattern outgrew its memory, and the pattern was not refused');
   return next;
 }

@@ -24,7 +24,10 @@ import { prepareTls, startTls } from '../tls.ts';
  */
 const digestLimit = 16 * 1024 * 1024;
 
-/** Avoids `node:http`, which takes up to four times as much CPU per probe. */
+/**
+ * Prepares the probe of an HTTP or HTTPS check. It avoids `node:http`, which takes up to four times as much CPU per
+ * probe.
+ */
 export function prepareHttp(
   spec: ProbeSpecOf<'http'> | ProbeSpecOf<'https'>,
   environment: ProbeEnvironment,
@@ -46,8 +49,8 @@ function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
     const pending = new Set(requests.keys());
     const abandon = (): ProbeOutcome => {
       const [outcome] = [...pending].flatMap((index) => {
-        const late = running.get(index)?.abandon();
-        return late === undefined ? [] : nameRequest(late, index);
+        const timeoutOutcome = running.get(index)?.abandon();
+        return timeoutOutcome === undefined ? [] : nameRequest(timeoutOutcome, index);
       });
       pending.clear();
       return outcome ?? failed('AnswerTimeout');
@@ -66,8 +69,8 @@ function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
 }
 
 /**
- * Adds the number of the request to a failure, but only for a wrong response. A dead server fails all requests, in any
- * order.
+ * Adds the number of the request to a failure, but only for a wrong response (`isDeclined`). A dead server fails all
+ * requests, in any order.
  */
 function nameRequest(outcome: ProbeOutcome, index: number): ProbeOutcome {
   if (outcome.kind !== 'failed' || !isDeclined(outcome.reason)) return outcome;

@@ -88,8 +88,8 @@ export class EchoSockets {
   }
 
   #open(family: IpFamily, libc: Libc): number {
-    const known = this.#fds.get(family);
-    if (known !== undefined) return known;
+    const openFd = this.#fds.get(family);
+    if (openFd !== undefined) return openFd;
     const isIpv4 = family === 'IPv4';
     const type = SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC;
     const fd = libc.socket(socketDomains[family], type, isIpv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);

@@ -1,7 +1,7 @@
 import type { IpFamily } from '#base';
 
 /** ICMP echo (RFC 792, RFC 4443) as a raw socket sends and receives it. */
-const echo = {
+const echoTypes = {
   IPv4: { request: 8, reply: 0 },
   IPv6: { request: 128, reply: 129 },
 } as const;
@@ -18,7 +18,7 @@ export interface EchoId {
 export function encodeEchoRequest(family: IpFamily, { id, sequence }: EchoId): Uint8Array {
   const bytes = new Uint8Array(headerBytes + payload.length);
   const view = new DataView(bytes.buffer);
-  bytes[0] = echo[family].request;
+  bytes[0] = echoTypes[family].request;
   view.setUint16(4, id);
   view.setUint16(6, sequence);
   bytes.set(payload, headerBytes);
@@ -33,7 +33,7 @@ export function encodeEchoRequest(family: IpFamily, { id, sequence }: EchoId): U
 export function decodeEchoReply(family: IpFamily, packet: Uint8Array): EchoId | undefined {
   const start = family === 'IPv4' ? ((packet[0] ?? 0) & 0x0f) * 4 : 0;
   const bytes = packet.subarray(start);
-  if (bytes.length < headerBytes + payload.length || bytes[0] !== echo[family].reply || bytes[1] !== 0)
+  if (bytes.length < headerBytes + payload.length || bytes[0] !== echoTypes[family].reply || bytes[1] !== 0)
     return undefined;
   if (payload.some((byte, index) => bytes[headerBytes + index] !== byte)) return undefined;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

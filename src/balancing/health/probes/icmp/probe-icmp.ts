@@ -25,8 +25,8 @@ class EchoAttempt implements Attempt {
     this.#environment = environment;
     this.#target = target;
     this.#onOutcome = onOutcome;
-    const number16 = () => Math.floor(environment.random() * 0x1_0000);
-    this.#echo = { id: number16(), sequence: number16() };
+    const random16Bits = () => Math.floor(environment.random() * 0x1_0000);
+    this.#echo = { id: random16Bits(), sequence: random16Bits() };
     this.#cancels.push(environment.echoSockets.wait(target.ip, this.#echo, () => this.#finish(passed)));
     this.#send();
     if (this.#isOver) return;

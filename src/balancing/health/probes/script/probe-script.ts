@@ -24,7 +24,10 @@ export function prepareScript(
   };
 }
 
-/** The exit statuses are those of keepalived's MISC_CHECK. */
+/**
+ * The exit statuses are those of keepalived's MISC_CHECK. A script that could not be started (`refused`) gives a void
+ * outcome, which counts neither as a success nor as a failure.
+ */
 function outcomeOf(result: ScriptResult, setsWeight: boolean): ProbeOutcome {
   if (result.kind === 'refused') return voided('Misconfigured');
   if (result.kind === 'killed') return { kind: 'failed', reason: 'ScriptFailed', status: result.signal };

@@ -48,10 +48,10 @@ function startSession(
       proceed: () => {
         if (tls === undefined) return;
         socket.removeAllListeners('data');
-        startTls(connection, target, tls, ({ socket: inner, certificateEndsMs }) => {
-          inner.write(`EHLO ${heloName}\r\n`);
-          const done = () => quit(inner, finish, { kind: 'passed', certificateEndsMs });
-          runSteps(inner, [{ code: 250, proceed: done }], finish);
+        startTls(connection, target, tls, ({ socket: tlsSocket, certificateEndsMs }) => {
+          tlsSocket.write(`EHLO ${heloName}\r\n`);
+          const done = () => quit(tlsSocket, finish, { kind: 'passed', certificateEndsMs });
+          runSteps(tlsSocket, [{ code: 250, proceed: done }], finish);
         });
       },
     },

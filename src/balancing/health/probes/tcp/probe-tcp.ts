@@ -16,7 +16,7 @@ export function prepareTcp(
   const onConnect = (connection: ProbeConnection) => {
     if (bytes !== undefined) connection.socket.write(bytes);
     if (startSearch === undefined) connection.finish(passed);
-    else listen(connection, startSearch());
+    else awaitExpectedBytes(connection, startSearch());
   };
   return (target, timeoutMs, onOutcome) =>
     new StreamAttempt({
@@ -29,7 +29,7 @@ export function prepareTcp(
     });
 }
 
-function listen({ socket, finish }: ProbeConnection, search: StreamSearch): void {
+function awaitExpectedBytes({ socket, finish }: ProbeConnection, search: StreamSearch): void {
   let total = 0;
   socket.on('data', (bytes: Buffer) => {
     total += bytes.length;

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { dampCheckState, newFlapHistory } from '../../../../../src/balancing/health/policy/flap-damping.ts';
-import { detectIsolation, type ServiceView } from '../../../../../src/balancing/health/policy/isolation.ts';
+import {
+  detectIsolation,
+  type ServiceProbeCounts,
+} from '../../../../../src/balancing/health/policy/isolation.ts';
 import {
   defaultQuorum,
   isPanicking,
@@ -84,11 +87,11 @@ describe('flap damping', () => {
 });
 
 describe('the isolation guard', () => {
-  const all = (count: number, serving: number, failing: number, tenant = 'a'): ServiceView[] =>
+  const all = (count: number, serving: number, failing: number, tenant = 'a'): ServiceProbeCounts[] =>
     Array.from({ length: count }, () => ({ tenant, serving, failing }));
   const table: [
     scenario: string,
-    services: ServiceView[],
+    services: ServiceProbeCounts[],
     failingHosts: number,
     was: boolean,
     is: boolean,
