@@ -188,7 +188,7 @@ function openWatches(
   const describeSelf = (): PeerReport => {
     const { conditions, lastReconcile } = director.snapshot();
     const { state, reason, role, rankReason } = describeState(conditions);
-    const addresses = lastReconcile?.failover?.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : []));
+    const addresses = lastReconcile?.failover?.groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : []));
     const unserved = listUnserved(lastReconcile).slice(0, 4);
     return {
       name: hostname(),

@@ -50,7 +50,12 @@ export class DirectorProcess {
     const common = { stateDirectory, configuration, clock, logger, peers };
     const failover =
       configuration.failover &&
-      new Failover({ ...common, configuration: configuration.failover, link, syncDaemons: ipvs.client });
+      new Failover({
+        ...common,
+        configuration: configuration.failover,
+        hostNetwork: link,
+        syncDaemons: ipvs.client,
+      });
     // Without a fingerprint, the director reads the whole table at each drift check.
     const host = new Host({ ...common, client: ipvs.client, link, failover, readTableFingerprint: ignore });
     const lastGood = {

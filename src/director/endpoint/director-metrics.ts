@@ -65,9 +65,9 @@ function provideReconcile(metrics: DirectorMetrics, director: DirectorMetricsSou
     const { network, groups = [] } = snapshot?.lastReconcile?.failover ?? {};
     // A director without a VRRP network shares no VIPs.
     if (network === undefined) return [];
-    return groups.map(({ virtualRouterId, isOwner }) => [
+    return groups.map(({ virtualRouterId, isMaster }) => [
       { network, virtual_router: String(virtualRouterId) },
-      isOwner ? 1 : 0,
+      isMaster ? 1 : 0,
     ]);
   });
   metrics.provide('lvs_director_can_take_over', () => {

@@ -107,7 +107,7 @@ export class FitnessMonitor {
 
   #describeSelf({ view, declared, effective, health, isDrained }: FitnessInput): FitnessFacts['own'] {
     const { host, nodeName = '', bgp } = this.#options;
-    const { isOwner = false, mustKeepRoutedVips = false } = host.failover ?? {};
+    const { isMaster = false, mustKeepRoutedVips = false } = host.failover ?? {};
     const caches = this.#caches;
     const isRouted = hasRoutedVips(declared);
     const isolated = caches.memo(listIsolatedServices, health, { services: declared.services });
@@ -119,8 +119,8 @@ export class FitnessMonitor {
     this.#hasReadAll ||= view.isComplete;
     return {
       // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
-      isServing: (this.#hasReadAll || isOwner) && !isDrained,
-      isMaster: isRouted ? mustKeepRoutedVips : isOwner,
+      isServing: (this.#hasReadAll || isMaster) && !isDrained,
+      isMaster: isRouted ? mustKeepRoutedVips : isMaster,
       faults,
       lostVips: [...findLostVips(declared, effective, caches, unreached)],
       fallbackVips: [

@@ -1,6 +1,6 @@
 import { release } from 'node:os';
 import { isEqualJson, isLvsError, keepEqualItems, keepIfEqual, type IpAddress, type LvsError } from '#base';
-import { endFailover, type Failover, type FailoverOptions, type Successor, type VipLink } from '#failover';
+import { endFailover, type Failover, type FailoverOptions, type Successor, type VipBinder } from '#failover';
 import { readHashBits, type IpvsOperation, type IpvsTimeouts, type OperationOutcome } from '#ipvs';
 import {
   isAnnouncedOn,
@@ -43,7 +43,7 @@ export class Host implements HostWriter {
   readonly #options: HostOptions;
   readonly #table: KernelTable;
   readonly #tableChecks: TableChecks;
-  readonly #vips: VipLink;
+  readonly #vips: VipBinder;
   #version = 0;
   #links: readonly ObservedLink[] = [];
   #addresses: readonly ObservedAddress[] = [];
@@ -120,7 +120,7 @@ export class Host implements HostWriter {
   ): readonly IpAddress[] {
     const { client, configuration, link } = this.#options;
     const keptAddresses = endFailover(
-      { ...options, keepalived: configuration.keepalived, syncDaemons: client, link },
+      { ...options, keepalived: configuration.keepalived, syncDaemons: client, hostNetwork: link },
       successor,
     );
     link.keepVrrpRelayRoutes(undefined);

@@ -57,7 +57,7 @@ export function openHost(options: OpenHostOptions): Host {
             keepalived: configuration.keepalived,
             addressCheck: configuration.addressCheck,
             syncDaemons: client,
-            link,
+            hostNetwork: link,
             repairs,
           });
     const procTable = new ProcTableReader();

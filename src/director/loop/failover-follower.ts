@@ -140,7 +140,7 @@ export class FailoverFollower implements Follower {
     this.#updatedMs = nowMs;
     const failoverState = this.#failover.reconcile({
       ...fitness,
-      hasClients: this.#clients.hasClients(this.#failover.isOwner, desired, nowMs),
+      hasClients: this.#clients.hasClients(this.#failover.isMaster, desired, nowMs),
       hasConnections: (this.#state?.knownConnections ?? 0) > 0,
       countConnections: (lists) => this.#connections.countEach(lists, desired),
     });
@@ -169,12 +169,12 @@ export class FailoverFollower implements Follower {
     if (!state.hasSplitBrain && before?.hasSplitBrain === true) logger.info('the split brain has ended');
     if (state.isCordoned === true && before?.isCordoned !== true)
       logger.info('this node is cordoned, so an equally healthy director gets the virtual addresses');
-    for (const { virtualRouterId, isOwner, vips } of groups) {
+    for (const { virtualRouterId, isMaster, vips } of groups) {
       const last = before?.groups.find((group) => group.virtualRouterId === virtualRouterId);
-      if (isOwner === (last?.isOwner ?? false)) continue;
+      if (isMaster === (last?.isMaster ?? false)) continue;
       if (last !== undefined) metrics?.count('lvs_director_owner_changes_total', {});
       logger.info(
-        isOwner
+        isMaster
           ? 'this director has the virtual addresses now'
           : 'this director has given up the virtual addresses',
         { addresses: formatVips(vips) },

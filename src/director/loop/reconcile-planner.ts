@@ -249,7 +249,7 @@ export class ReconcilePlanner {
     const { host, clock, configuration } = this.#options;
     const handOverMs = computeHandOverMs(configuration.failover?.advertMilliseconds);
     return (
-      (host.failover?.isOwner === true || hasRoutedVips(declared)) && clock.wallMs() - sinceMs < handOverMs
+      (host.failover?.isMaster === true || hasRoutedVips(declared)) && clock.wallMs() - sinceMs < handOverMs
     );
   }
 

@@ -17,7 +17,7 @@ export interface VrrpView {
   readonly groups: readonly {
     readonly virtualRouterId: number;
     readonly vips: readonly IpAddress[];
-    readonly isOwner: boolean;
+    readonly isMaster: boolean;
   }[];
   readonly isDecided: boolean;
   readonly deadVrrpDevice: string | undefined;
@@ -34,7 +34,7 @@ export function listInstances(
   return groups.flatMap((group) => {
     const affects = ({ vip }: Pick<HookSpec, 'vip'>): boolean =>
       vip === undefined || group.vips.includes(vip);
-    if (group.isOwner) return describeInstance(group, 'Master');
+    if (group.isMaster) return describeInstance(group, 'Master');
     if (deadVrrpDevice !== undefined) return describeInstance(group, 'Fault');
     if (!isDecided || untested.some(affects)) return [];
     return describeInstance(group, failing.some(affects) ? 'Fault' : 'Backup');

@@ -203,7 +203,7 @@ class ServiceReader {
  */
 function listHeldVips({ desired, host, failover }: StatsInput['reconcile']): ReadonlySet<string> {
   const bound = new Set(host.addresses.map(({ ip }) => ip));
-  const elsewhere = new Set(failover?.groups.flatMap(({ isOwner, vips }) => (isOwner ? [] : vips)));
+  const elsewhere = new Set(failover?.groups.flatMap(({ isMaster, vips }) => (isMaster ? [] : vips)));
   return new Set(desired.vips.map(({ vip }) => vip).filter((vip) => bound.has(vip) && !elsewhere.has(vip)));
 }
 

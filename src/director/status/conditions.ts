@@ -97,7 +97,7 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
   // Isolation has a condition of its own.
   if (reconcile.unfit?.reason === 'NetworkUnavailable')
     return no(reconcile.unfit.reason, reconcile.unfit.message);
-  if (failover?.problem !== undefined && !failover.isOwner)
+  if (failover?.problem !== undefined && !failover.isMaster)
     return no('NoElection', formatErrorForUser(failover.problem));
   const hasRejected =
     rejectionsAffectReady &&

@@ -260,8 +260,8 @@ function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjec
   const owner = conditions.find(({ type }) => type === 'Owner')?.status;
   const roles = new Map<IpAddress, AddressRole>();
   for (const { vip, device } of desired.vips) if (device === withdrawnVipDevice) roles.set(vip, 'Standby');
-  for (const { isOwner, vips } of failover?.groups ?? [])
-    for (const vip of vips) roles.set(vip, isOwner ? 'Master' : 'Standby');
+  for (const { isMaster, vips } of failover?.groups ?? [])
+    for (const vip of vips) roles.set(vip, isMaster ? 'Master' : 'Standby');
   const announcements = new Map(
     desired.accepted.addressPools.map(({ metadata, spec }) => [metadata.name, spec.announce]),
   );

@@ -19,9 +19,9 @@ export function adviseOnMissingSubnets(
   failover: FailoverState | undefined,
   hasCluster: boolean,
 ): readonly VipFault[] {
-  const { distant = [], distantPeers = [], groups = [] } = failover ?? {};
+  const { vipsOutsideSubnets = [], distantPeers = [], groups = [] } = failover ?? {};
   const held = new Set(
-    distant.length === 0 ? [] : groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])),
+    vipsOutsideSubnets.length === 0 ? [] : groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])),
   );
   const advise = (ip: IpAddress, reason: VipFault['reason'], finding: string): VipFault => ({
     ip,
@@ -29,7 +29,7 @@ export function adviseOnMissingSubnets(
     reason,
     message: `${finding} ${remedies}`,
   });
-  const ownWarnings = distant.map((ip) =>
+  const ownWarnings = vipsOutsideSubnets.map((ip) =>
     held.has(ip)
       ? advise(
           ip,

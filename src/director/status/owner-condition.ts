@@ -15,7 +15,7 @@ export function describeOwner(
   failover: SharingState,
   { contested }: Pick<ReconcileResult, 'contested'>,
 ): UndatedCondition<'Owner'> {
-  const { problem, groups, isOwner } = failover;
+  const { problem, groups, isMaster } = failover;
   const condition = (
     status: 'True' | 'False',
     [reason, message]: ReasonAndMessage,
@@ -31,12 +31,12 @@ export function describeOwner(
       'NotAllowed',
       'AddressPools let only other directors have their addresses (announce.l2.allowedNodes).',
     ]);
-  const [reason, message] = isOwner ? describeMaster(failover, contested) : describeVrrpBackup(failover);
-  return condition(isOwner ? 'True' : 'False', [reason, withRankReason(message, failover.rankReason)]);
+  const [reason, message] = isMaster ? describeMaster(failover, contested) : describeVrrpBackup(failover);
+  return condition(isMaster ? 'True' : 'False', [reason, withRankReason(message, failover.rankReason)]);
 }
 
 function describeMaster(failover: SharingState, contested: ReconcileResult['contested']): ReasonAndMessage {
-  const heldVips = formatVips(failover.groups.flatMap((group) => (group.isOwner ? group.vips : [])));
+  const heldVips = formatVips(failover.groups.flatMap((group) => (group.isMaster ? group.vips : [])));
   const gateways = listContestedGateways({ contested, failover });
   if (failover.hasSplitBrain)
     return [
@@ -56,7 +56,8 @@ function describeMaster(failover: SharingState, contested: ReconcileResult['cont
       'Alone',
       `This director has ${heldVips}. No other director responds in its network, so none can take over.`,
     ];
-  const unheard = failover.heldUnheard.length === 0 ? '' : ` ${describeMissingAdverts(failover.heldUnheard)}`;
+  const unheard =
+    failover.heldWithoutAdverts.length === 0 ? '' : ` ${describeMissingAdverts(failover.heldWithoutAdverts)}`;
   return ['Elected', `This director has ${heldVips}.${unheard}`];
 }
 
@@ -66,7 +67,7 @@ function describeMaster(failover: SharingState, contested: ReconcileResult['cont
  */
 function describeVrrpBackup({
   deadVrrpDevice,
-  heldUnheard,
+  heldWithoutAdverts,
   isDecided,
   hasLeft,
   canServe,
@@ -82,7 +83,7 @@ function describeVrrpBackup({
       'NoElection',
       'A tracked script with weight 0 fails, so this director takes no part in the election.',
     ];
-  if (heldUnheard.length > 0) return ['NoAdverts', describeMissingAdverts(heldUnheard)];
+  if (heldWithoutAdverts.length > 0) return ['NoAdverts', describeMissingAdverts(heldWithoutAdverts)];
   if (!isDecided) return ['Electing', 'This director is listening for the adverts of a master.'];
   const role = canServe
     ? 'This one takes over when that one fails.'

@@ -163,7 +163,7 @@ function findNetworkProblem(
   if (serving > 0 && deadLinks.length === serving)
     return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
   if (failover?.problem === undefined) return undefined;
-  const isUnheld = failover.unelected?.some((vip) => addresses.has(vip)) === true;
+  const isUnheld = failover.vipsNotHeld?.some((vip) => addresses.has(vip)) === true;
   return isUnheld ? { reason: 'NoElection', message: formatErrorForUser(failover.problem) } : undefined;
 }
 

@@ -10,7 +10,7 @@ import { listWeightedServices } from './weighted-services.ts';
 
 export interface WeightLoopOptions extends LoadReaderOptions {
   readonly host: LoadReaderOptions['host'] & {
-    readonly failover: Pick<Failover, 'isOwner' | 'mustKeepRoutedVips'> | undefined;
+    readonly failover: Pick<Failover, 'isMaster' | 'mustKeepRoutedVips'> | undefined;
   };
   /** Undefined in a preview, which measures nothing and leaves computed weights as they are in the kernel. */
   readonly running:
@@ -189,7 +189,7 @@ export class WeightLoop {
 
   #isMaster({ service: { reach } }: ServiceWeights): boolean {
     const { failover } = this.#options.host;
-    return (reach === 'Routed' ? failover?.mustKeepRoutedVips : failover?.isOwner) === true;
+    return (reach === 'Routed' ? failover?.mustKeepRoutedVips : failover?.isMaster) === true;
   }
 
   #isCopying(weights: ServiceWeights): boolean {

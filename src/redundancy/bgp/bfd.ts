@@ -11,6 +11,7 @@ import type { BgpSession } from './sessions.ts';
  * second.
  */
 const warnAfterMs = 15_000;
+/** The time that a new BFD session needs to come up. */
 const handshakeMs = 3000;
 
 /**
@@ -27,6 +28,7 @@ export async function checkBfd(
 ): Promise<{ readonly warnings: readonly BgpWarning[]; readonly unsteady: readonly string[] }> {
   const withBfd = sessions.flatMap(({ protocol, spec: { bfd }, kept }, index) => {
     const status = statuses[index];
+    // While an edit has to wait, BIRD runs the session with its previous settings (`kept`), which may lack BFD.
     if (bfd === undefined || kept?.hasBfd === false || status?.state !== 'Established') return [];
     const ageMs = clock.wallMs() - Date.parse(status.since);
     return { ...status, protocol, ageMs, expiryMs: bfd.multiplier * bfd.transmitMilliseconds };
@@ -35,12 +37,12 @@ export async function checkBfd(
     withBfd.length === 0
       ? []
       : await bird.sendCommand('show bfd sessions').then(parseBfdNeighbours, () => undefined);
-  const down = withBfd.filter(({ address }) => upAddresses?.includes(address) === false);
+  const sessionsWithBfdDown = withBfd.filter(({ address }) => upAddresses?.includes(address) === false);
   return {
-    unsteady: down.flatMap(({ protocol, ageMs, expiryMs }) =>
+    unsteady: sessionsWithBfdDown.flatMap(({ protocol, ageMs, expiryMs }) =>
       ageMs < expiryMs + handshakeMs ? protocol : [],
     ),
-    warnings: down
+    warnings: sessionsWithBfdDown
       .filter(({ ageMs }) => ageMs >= warnAfterMs)
       .map(({ peer, address }) => ({
         kind: 'BGPPeer',

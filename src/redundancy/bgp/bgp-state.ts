@@ -24,10 +24,13 @@ export interface BgpWarning {
   readonly message: string;
 }
 
-export function warnOfMissingPeers(pools: readonly RoutedPool[], known: readonly string[]): BgpWarning[] {
+export function warnOfMissingPeers(
+  pools: readonly RoutedPool[],
+  existingPeers: readonly string[],
+): BgpWarning[] {
   return pools.flatMap(({ name, peers = [] }) =>
     peers
-      .filter((peer) => !known.includes(peer))
+      .filter((peer) => !existingPeers.includes(peer))
       .map((peer) => ({
         kind: 'AddressPool',
         name,
@@ -48,8 +51,8 @@ export function findUnannounced(
   sessions: readonly (BgpSession & { readonly isEstablished: boolean })[],
 ): BgpState['unannounced'] {
   const poolsToAnnounce = pools.filter(({ peers }) => (peers === undefined ? hasPeers : peers.length > 0));
-  return poolsToAnnounce.flatMap(({ name, ranges: all, isDeleted }) =>
-    [...Map.groupBy(all, ({ first }) => ipFamily(first))].flatMap(([family, ranges]) => {
+  return poolsToAnnounce.flatMap(({ name, ranges: allRanges, isDeleted }) =>
+    [...Map.groupBy(allRanges, ({ first }) => ipFamily(first))].flatMap(([family, ranges]) => {
       const poolSessions = sessions.filter(
         (session) =>
           ipFamily(session.spec.address) === family && session.pools.some((pool) => pool.name === name),
@@ -70,6 +73,7 @@ export function findUnannounced(
   );
 }
 
+/** Splits the pools of the sessions into those that some session announces, and those whose sessions are all down. */
 export function listCarriedPools(
   sessions: readonly BgpSession[],
   isUp: (session: BgpSession) => boolean,

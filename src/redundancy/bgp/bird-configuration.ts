@@ -10,7 +10,7 @@ const listenPort = 9179;
  * There is no kernel protocol, so BIRD cannot change the routes of the host. The global router ID is a placeholder,
  * because each session sets its own.
  */
-const head = `# Written by lvs-operator. Changes are overwritten.
+const configurationHeader = `# Written by lvs-operator. Changes are overwritten.
 log stderr { warning, error, fatal, bug, remote, auth };
 router id 0.0.0.1;
 protocol device { scan time 10; }
@@ -25,7 +25,7 @@ const bfdProtocol = 'protocol bfd liveness { strict bind yes; }\n';
 const bfdLine = /^ {2}bfd /m;
 
 /**
- * @param sessions the sessions without a `blocker`
+ * @param sessions the sessions that can run, which are those without a `blocker`
  * @param version the version of BIRD. Without it, the text suits all versions
  */
 export function formatBirdConfiguration(sessions: readonly BgpSession[], version?: string): string {
@@ -39,7 +39,10 @@ export function formatBirdConfiguration(sessions: readonly BgpSession[], version
         : formatChannel(session);
     return `protocol bgp ${protocol} {\n${kept?.settings ?? formatSettings(session, version)}${channel}}\n`;
   });
-  return [head + (blocks.some((block) => bfdLine.test(block)) ? bfdProtocol : ''), ...blocks].join('\n');
+  return [
+    configurationHeader + (blocks.some((block) => bfdLine.test(block)) ? bfdProtocol : ''),
+    ...blocks,
+  ].join('\n');
 }
 
 /** Parses the sessions in a configuration that `formatBirdConfiguration` wrote, by the name of their BIRD protocol. */
@@ -78,7 +81,7 @@ export function formatSettings(
 ): string {
   const { address, bfd, keepaliveSeconds, connectRetrySeconds } = spec;
   const [major = 0, minor = 0] = version.split('.').map(Number);
-  // These versions have TCP-AO too, and warn of a password without a method. Earlier ones reject the option.
+  // These versions have TCP-AO too, and warn of a password without `authentication`. Earlier ones reject that option.
   const needsAuthenticationOption = major > 3 || (major === 3 && minor >= 1) || (major === 2 && minor >= 17);
   return indent([
     password !== undefined && `password "${password}";`,

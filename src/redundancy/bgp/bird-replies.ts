@@ -4,6 +4,7 @@ export interface ProtocolReport {
   /** The state of RFC 4271, such as `Established`. */
   readonly state: string;
   readonly lastError: string | undefined;
+  /** The number of routes that BIRD announces in the session. */
   readonly exported: number;
   /** Changes whenever the announced routes do. */
   readonly revision: string;

@@ -10,8 +10,8 @@ import { beatMs, ReportExchange, type Peers } from '#peers';
 export type TurnPeers = Pick<Peers, 'heard' | 'send' | 'members'>;
 
 /**
- * A director reports for this long that it is waiting before it takes its turn. Two directors that want a turn then
- * hear of each other even if a message is lost.
+ * A director reports for this long that it is waiting before it takes its turn. That is longer than `beatMs`, after
+ * which reports are repeated, so two directors that want a turn hear of each other even if a message is lost.
  */
 const requestWaitMs = 1.5 * beatMs;
 /** The wait while some director sends no report. It may run an earlier release, which applies an edit at once. */
@@ -63,7 +63,7 @@ export class EditTurns {
    * has the last working session with the router waits.
    */
   #isNext(protocol: string, waitedMs: number): boolean {
-    const { own, count } = this.#peers.members;
+    const { ownIp, count } = this.#peers.members;
     if (count < 2) return true;
     const reports = [...this.#exchange.read()];
     const listDirectorsIn = (state: 'up' | 'down' | 'waiting' | 'editing'): readonly IpAddress[] =>
@@ -73,7 +73,7 @@ export class EditTurns {
       waitedMs >= (reports.length < count - 1 ? silentPeerWaitMs : requestWaitMs) &&
       !hasLastSession &&
       listDirectorsIn('editing').length === 0 &&
-      listDirectorsIn('waiting').every((other) => own !== undefined && compareIpAddresses(own, other) < 0)
+      listDirectorsIn('waiting').every((other) => ownIp !== undefined && compareIpAddresses(ownIp, other) < 0)
     );
   }
 }

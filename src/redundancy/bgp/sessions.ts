@@ -21,9 +21,9 @@ import {
 } from '#base';
 import type { ObservedAddress } from '#host-network/pure';
 
-type Routed = NonNullable<NonNullable<AddressPoolResource['spec']['announce']>['routed']>;
+type RoutedAnnouncement = NonNullable<NonNullable<AddressPoolResource['spec']['announce']>['routed']>;
 
-export interface RoutedPool extends Routed {
+export interface RoutedPool extends RoutedAnnouncement {
   readonly name: string;
   readonly ranges: readonly IpRange[];
   /** Set if the pool has been deleted, and this entry only stands for its VIPs that are still served. */
@@ -121,17 +121,17 @@ export function selectPeers({
 }
 
 export function computeSessions(input: SessionsInput): readonly BgpSession[] {
-  const byRouter = new Map<string, string>();
+  const peerByRouter = new Map<string, string>();
   return selectPeers(input).map((peer) => {
     const session = computeSession(peer, input);
     if (session.blocker !== undefined) return session;
     const router = `${peer.spec.address} port ${peer.spec.port}`;
-    const first = byRouter.get(router);
-    if (first === undefined) {
-      byRouter.set(router, session.peer);
+    const firstPeer = peerByRouter.get(router);
+    if (firstPeer === undefined) {
+      peerByRouter.set(router, session.peer);
       return session;
     }
-    return { ...session, blocker: `BGPPeer ${first} already connects to ${router}. Remove one of them.` };
+    return { ...session, blocker: `BGPPeer ${firstPeer} already connects to ${router}. Remove one of them.` };
   });
 }
 
@@ -206,10 +206,15 @@ function chooseAddresses(
     problem = `This host has no address ${addressDescription}. Add one, or correct sourceAddress or nodeSelector.`;
   else if (isLocal && !isOnLoopback && (source ?? address) === address)
     problem = `${address} is an address of this host. Use a loopback address for the peer, or another sourceAddress.`;
-  const keptId = input.established.includes(protocol) ? running?.routerId : undefined;
-  const isStillOwn = input.addresses.some(({ ip }) => ip === keptId || deriveRouterId(ip) === keptId);
+  const runningRouterId = input.established.includes(protocol) ? running?.routerId : undefined;
+  const isStillOwn = input.addresses.some(
+    ({ ip }) => ip === runningRouterId || deriveRouterId(ip) === runningRouterId,
+  );
   return {
-    routerId: keptId !== undefined && isStillOwn ? keptId : chooseRouterId(ownAddress, input.addresses),
+    routerId:
+      runningRouterId !== undefined && isStillOwn
+        ? runningRouterId
+        : chooseRouterId(ownAddress, input.addresses),
     source,
     // A loopback address is no valid next hop.
     nextHop: isOnLoopback ? ownAddress?.ip : undefined,
@@ -243,11 +248,11 @@ function findOwnAddress(
  * Prefers an IPv4 address of the session's interface. The choice is not left to BIRD, which could pick a VIP that all
  * directors have.
  */
-function chooseRouterId(own: OwnAddress | undefined, addresses: readonly OwnAddress[]): IpAddress {
-  const ipv4 = [own, ...addresses.filter(({ device }) => device === own?.device)].find(
+function chooseRouterId(sessionAddress: OwnAddress | undefined, addresses: readonly OwnAddress[]): IpAddress {
+  const ipv4 = [sessionAddress, ...addresses.filter(({ device }) => device === sessionAddress?.device)].find(
     (address) => address !== undefined && ipFamily(address.ip) === 'IPv4',
   );
-  return ipv4?.ip ?? deriveRouterId(own?.ip ?? '');
+  return ipv4?.ip ?? deriveRouterId(sessionAddress?.ip ?? '');
 }
 
 /**

@@ -89,7 +89,7 @@ const passwordRetryMs = 15_000;
  * A problem is reported only after this time, because a BIRD that has just started needs a moment to open its socket.
  */
 const problemDelayMs = 3000;
-/** An edit that waits longer than this for its turn among the directors (`EditTurns`) is reported. */
+/** Only one director at a time edits a session (`EditTurns`). An edit that waits longer for its turn is reported. */
 const editWaitWarningMs = 60_000;
 
 export class BgpSpeaker {
@@ -207,7 +207,7 @@ export class BgpSpeaker {
 
   /**
    * Only one director at a time edits an established session (`EditTurns`). Until this director's turn, the session
-   * keeps its running settings, even if the new ones have a `blocker`.
+   * keeps its running settings, even if the new ones cannot be used (`blocker`).
    */
   #deferEdits(
     sessions: readonly BgpSession[],
@@ -250,7 +250,7 @@ export class BgpSpeaker {
     else if (configuration !== undefined) await bird.stop();
   }
 
-  /** Lists the routes of a session only after they have changed, because there may be thousands. */
+  /** Reads the state of the sessions. Their routes are listed only after a change, because there may be thousands. */
   async #observe(): Promise<ReadonlyMap<string, ProtocolReport>> {
     const { bird } = this.#options;
     const reports = parseProtocols(await bird.sendCommand('show protocols all'));
@@ -261,11 +261,11 @@ export class BgpSpeaker {
     this.#prefixes = new Map();
     for (const [protocol, { state, revision }] of reports) {
       if (state !== 'Established') continue;
-      const known = before.get(protocol);
+      const cached = before.get(protocol);
       // The session may have ended since the first command.
       const list =
-        known?.revision === revision
-          ? known.list
+        cached?.revision === revision
+          ? cached.list
           : await bird.sendCommand(`show route export ${protocol}`).then(listFirstPrefixes, () => undefined);
       if (list !== undefined) this.#prefixes.set(protocol, { revision, list });
     }
@@ -278,7 +278,7 @@ export class BgpSpeaker {
   ): BgpSessionStatus {
     const isEstablished = report?.state === 'Established';
     const last = this.#state?.sessions.find((session) => session.peer === peer);
-    const isSame = last !== undefined && (last.state === 'Established') === isEstablished;
+    const isStateUnchanged = last !== undefined && (last.state === 'Established') === isEstablished;
     // BIRD passes through several states with each attempt to connect. They are all shown as `Connecting`, because each
     // change of the status causes a write.
     const error = isEstablished
@@ -288,7 +288,7 @@ export class BgpSpeaker {
       peer,
       address: kept?.address ?? spec.address,
       state: isEstablished ? 'Established' : report === undefined ? 'Idle' : 'Connecting',
-      since: isSame ? last.since : formatTime(this.#options.clock.wallMs()),
+      since: isStateUnchanged ? last.since : formatTime(this.#options.clock.wallMs()),
       ...(error !== undefined && { error: error.slice(0, 1024) }),
       announced: isEstablished ? report.exported : 0,
       prefixes: isEstablished ? (this.#prefixes.get(protocol)?.list ?? []) : [],
@@ -342,7 +342,7 @@ export class BgpSpeaker {
     if (state?.problem !== undefined && state.problem !== before?.problem)
       logger.error('BGP does not work', { reason: state.problem });
     for (const { kind, name, reason, message } of state?.warnings ?? [])
-      if (before?.warnings.some((known) => known.name === name && known.message === message) !== true)
+      if (before?.warnings.some((warning) => warning.name === name && warning.message === message) !== true)
         logger.warn(message, { object: `${kind} ${name}`, reason });
     for (const { peer, state: sessionState, error } of state?.sessions ?? []) {
       const last = before?.sessions.find((session) => session.peer === peer);

@@ -12,18 +12,19 @@ import { listAddresses, toBinding } from './vrrp/vrrp-instances.ts';
 export type Successor = 'Director' | 'OtherProgram' | 'None';
 
 /**
- * Tears down what an earlier director set up, once the configuration no longer has `failover`.
+ * Tears down what an earlier director process set up, once the configuration no longer has `failover`.
  * @param successor who goes on serving the addresses for which this host is the master
- * @returns the addresses that are left to another program, which has `lifetimeSeconds` to add them
+ * @returns the addresses that are left to another program, which has `lifetimeSeconds` to add them before they expire
  */
 export function endFailover(
-  { stateDirectory, clock, keepalived, syncDaemons, link }: Omit<FailoverOptions, 'configuration'>,
+  { stateDirectory, clock, keepalived, syncDaemons, hostNetwork }: Omit<FailoverOptions, 'configuration'>,
   successor: Successor,
 ): readonly IpAddress[] {
   const process = new KeepalivedProcess(stateDirectory, clock, keepalived);
   const wasInUse = process.configuration !== undefined;
   const bindings = listAddresses(readInstances(process.configuration ?? '')).map(toBinding);
-  const handover = new Handover(link, clock);
+  // keepalived removes its addresses when it exits. The handover keeps them on this host for the successor.
+  const handover = new Handover(hostNetwork, clock);
   const stop = (): void => process.stop();
   let leftToOtherProgram: readonly IpAddress[] = [];
   if (successor === 'None' || bindings.length === 0) stop();
@@ -31,8 +32,8 @@ export function endFailover(
   else leftToOtherProgram = handover.leaveToSuccessor(bindings, stop, lifetimeSeconds);
   if (successor !== 'Director') process.removeStalePidFiles();
   // The routed VIPs become permanent, because their lifetimes will no longer be renewed.
-  if (wasInUse) setRoutedVipLifetimes(link, undefined);
-  link.keepLocalRoutes([]);
+  if (wasInUse) setRoutedVipLifetimes(hostNetwork, undefined);
+  hostNetwork.keepLocalRoutes([]);
   new ConnectionSync(syncDaemons, stateDirectory).end();
   return leftToOtherProgram;
 }

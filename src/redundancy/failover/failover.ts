@@ -10,7 +10,7 @@ import {
 } from '#host-network';
 import type { Peers } from '#peers';
 import type { VrrpRole } from '#plan';
-import type { SharedGroup } from './keepalived/address-groups.ts';
+import type { VrrpGroup } from './keepalived/address-groups.ts';
 import { AddressLifetimes } from './addresses/address-lifetimes.ts';
 import { AdvertConntrackEntries } from './vrrp/advert-entries.ts';
 import { VrrpRelay, type VrrpRing } from './connections/vrrp-relay.ts';
@@ -36,9 +36,9 @@ import { VrrpRouter } from './vrrp/vrrp-router.ts';
 /** This director's current role in the VRRP election. `problem` is set if the election does not work. */
 export interface FailoverState extends ElectionState {
   /** Whether this director is the master of any VRRP instance. */
-  readonly isOwner: boolean;
+  readonly isMaster: boolean;
   /** The VRRP instances. There is only one unless the VIPs are spread over directors. */
-  readonly groups: readonly SharedGroup[];
+  readonly groups: readonly VrrpGroup[];
   /** Whether no other director replies, so that none can take over. */
   readonly isAlone: boolean;
   /** Whether another director holds the same VIPs because the two miss each other's adverts (split brain). */
@@ -46,10 +46,10 @@ export interface FailoverState extends ElectionState {
   /** The VIPs that another director should hold, and for which no host replies. */
   readonly unheld: readonly VipBinding[];
   /**
-   * Set only with a `problem`: the shared VIPs that this host does not hold, including those that never reached
-   * keepalived's configuration.
+   * Set only with a `problem`: the shared VIPs (those that VRRP moves) that this host does not hold, including those
+   * that never reached keepalived's configuration.
    */
-  readonly unelected?: readonly IpAddress[] | undefined;
+  readonly vipsNotHeld?: readonly IpAddress[] | undefined;
   /** The VIPs that no director is allowed to hold. */
   readonly unassigned: readonly IpAddress[];
   /** The addresses of `failover.gatewayAddresses`. They move with the VIPs that have no preferred director. */
@@ -80,7 +80,7 @@ export interface DirectorHealth extends ElectionFacts {
   readonly startingVips?: readonly IpAddress[];
   /** Counts the kernel's connections. Without it, a backup does not check that it has those of the master. */
   readonly countConnections?: CountConnections;
-  /** Undefined leaves the relay for routed VIPs as it is. */
+  /** The input of the relay for routed VIPs. Undefined leaves that relay as it is. */
   readonly relay?: RelayFacts;
 }
 
@@ -90,12 +90,12 @@ export interface FailoverOptions {
   /** With `Off`, a router may reply to every probe (proxy ARP). @default Ask */
   readonly addressCheck?: DirectorConfiguration['addressCheck'];
   readonly stateDirectory: string;
-  readonly link: HostNetwork;
+  readonly hostNetwork: HostNetwork;
   readonly syncDaemons: SyncDaemons;
   /** Undefined in a process that does not serve, which sends nothing to other directors. */
   readonly peers?: Peers | undefined;
   readonly clock: Clock;
-  /** @default no log and no back-off */
+  /** Logs repairs, and delays those that another program keeps undoing. @default no log and no back-off */
   readonly repairs?: RepairGate;
 }
 
@@ -109,6 +109,9 @@ export class Failover {
   /** Writes the director's iptables rules, and adds those of the relay. */
   readonly packetRules: VrrpRelay;
   readonly routedRelay: RoutedRelay;
+  /**
+   * Sends the other directors what the kernel's connection sync leaves out, such as idle connections and SNAT state.
+   */
   readonly peerSync: PeerSync;
   readonly #takeover = new TakeoverWindow();
   readonly #options: FailoverOptions;
@@ -119,8 +122,9 @@ export class Failover {
   readonly #adverts: AdvertConntrackEntries;
   readonly #sync: ConnectionSync;
   readonly #relayEntries: RelayConntrackCleaner;
+  /** Finds out right after a takeover whether the last master is dead. */
   readonly #rollCall: RollCall;
-  readonly #comparison: SyncComparison;
+  readonly #syncComparison: SyncComparison;
   readonly #syncFilter: SyncFilter;
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
   #isConfigurationStale = false;
@@ -130,7 +134,14 @@ export class Failover {
 
   /** @throws LvsError LVS_CONFIG_INVALID if keepalived cannot use the state directory */
   constructor(options: FailoverOptions) {
-    const { stateDirectory, clock, keepalived, link, syncDaemons, repairs = immediateRepairGate } = options;
+    const {
+      stateDirectory,
+      clock,
+      keepalived,
+      hostNetwork,
+      syncDaemons,
+      repairs = immediateRepairGate,
+    } = options;
     if (!/^[\w./-]+$/.test(stateDirectory))
       throw new LvsError(
         'LVS_CONFIG_INVALID',
@@ -143,26 +154,26 @@ export class Failover {
     this.#options = options;
     this.#router = router;
     this.#routed = new RoutedElection(router, options);
-    this.vips = new SharedVips(router, link, this.#routed.addresses);
+    this.vips = new SharedVips(router, hostNetwork, this.#routed.addresses);
     this.#election = new Election(router, this.vips, options);
-    const hasProxy = options.addressCheck === 'Off';
+    const hasProxyArp = options.addressCheck === 'Off';
     this.probes = new SharedVipProbes({
       router,
       vips: this.vips,
       election: this.#election,
-      link,
+      hostNetwork,
       clock,
-      hasProxy,
+      hasProxyArp,
     });
-    this.#syncFilter = new SyncFilter(link);
-    this.#lifetimes = new AddressLifetimes(router, link, repairs);
+    this.#syncFilter = new SyncFilter(hostNetwork);
+    this.#lifetimes = new AddressLifetimes(router, hostNetwork, repairs);
     this.routedRelay = new RoutedRelay(this.#syncFilter, options);
-    this.packetRules = new VrrpRelay(link, this.routedRelay);
-    this.#adverts = new AdvertConntrackEntries(router, link);
+    this.packetRules = new VrrpRelay(hostNetwork, this.routedRelay);
+    this.#adverts = new AdvertConntrackEntries(router, hostNetwork);
     this.#sync = new ConnectionSync(syncDaemons, stateDirectory, repairs);
-    this.#comparison = new SyncComparison(options.peers);
-    this.#relayEntries = new RelayConntrackCleaner(link.conntrack);
-    this.#rollCall = new RollCall(link, options.peers);
+    this.#syncComparison = new SyncComparison(options.peers);
+    this.#relayEntries = new RelayConntrackCleaner(hostNetwork.conntrack);
+    this.#rollCall = new RollCall(hostNetwork, options.peers);
     this.peerSync = new PeerSync(options);
   }
 
@@ -207,8 +218,8 @@ export class Failover {
   }
 
   /** Whether this director is the master of any VRRP instance. */
-  get isOwner(): boolean {
-    return this.#election.isOwner;
+  get isMaster(): boolean {
+    return this.#election.isMaster;
   }
 
   /**
@@ -220,8 +231,8 @@ export class Failover {
 
   /** Whether this host has shared addresses, including those of another VRRP daemon that it has yet to adopt. */
   get hasSharedAddresses(): boolean {
-    const { link, configuration } = this.#options;
-    return this.isOwner || findAdoptable(link.observeAddresses(), configuration).size > 0;
+    const { hostNetwork, configuration } = this.#options;
+    return this.isMaster || findAdoptable(hostNetwork.observeAddresses(), configuration).size > 0;
   }
 
   /** @param onChange called when the scripts of another director have changed its priority */
@@ -238,13 +249,13 @@ export class Failover {
     return this.#priorityChanges;
   }
 
-  /** Undefined while no VIP is shared. */
+  /** This director's role for the VIPs that VRRP moves. Undefined while there are none. */
   get role(): VrrpRole | undefined {
     if (this.vips.size === 0) return undefined;
     const loopbackVips = this.vips.lastObserved.flatMap(({ ip, device, protocol }) =>
       device === 'lo' && protocol !== vipAddressProtocol && this.vips.has(ip) ? ip : [],
     );
-    const isMaster = this.isOwner && !this.#hasSplitBrain;
+    const isMaster = this.isMaster && !this.#hasSplitBrain;
     // No single kind of message shows all live directors. In a cluster they send no `settings`, and releases up to
     // 0.3.0 send no `fitness`.
     const heardPeers = (['settings', 'fitness'] as const).flatMap((kind) => [
@@ -317,7 +328,7 @@ export class Failover {
    * which can bring back entries of a deleted server, so the inherited connections are listed again.
    */
   noteDeletedServers(): void {
-    if (this.isOwner && this.#relayEntries.areInUse) this.peerSync.relistInherited();
+    if (this.isMaster && this.#relayEntries.areInUse) this.peerSync.relistInherited();
   }
 
   /** The last errors of the kernel that stop neither the election nor the sync. */
@@ -353,11 +364,11 @@ export class Failover {
     this.#hasSplitBrain = this.probes.detectSplitBrain(nowMs);
     return {
       ...state,
-      isOwner: this.isOwner,
+      isMaster: this.isMaster,
       isAlone: election.observeIsAlone(nowMs),
       hasSplitBrain: this.#hasSplitBrain,
       unheld: this.probes.holders.unheld,
-      unelected: problem && election.listVipsNotHeld(),
+      vipsNotHeld: problem && election.listVipsNotHeld(),
       unassigned: this.#router.policy.listUnassigned(this.vips.all),
       gatewayAddresses: this.#options.configuration.gatewayAddresses,
       groups: election.groups,
@@ -373,10 +384,11 @@ export class Failover {
 
   /** Notices a takeover without waiting for `reconcile`. Call it ten times a second. @throws LvsError */
   watchForTakeover(): void {
-    const { link, clock } = this.#options;
+    const { hostNetwork, clock } = this.#options;
     if (!this.packetRules.hasPorts) return;
     const held = this.#election.groups.filter(
-      ({ isOwner, virtualRouterId }) => isOwner || isMasterOf(virtualRouterId, link.observeAddresses()),
+      ({ isMaster, virtualRouterId }) =>
+        isMaster || isMasterOf(virtualRouterId, hostNetwork.observeAddresses()),
     );
     const state = this.#rollCall.step(held.length, () => this.#router.neighbours);
     if (state === 'Idle') return;
@@ -386,8 +398,8 @@ export class Failover {
 
   /** Adds the shared addresses that this master has lost, without waiting for `reconcile`. @throws LvsError */
   restoreAddresses(): void {
-    const { link, clock } = this.#options;
-    if (this.isOwner) this.#lifetimes.restore(link.observeAddresses(), clock.monotonicMs());
+    const { hostNetwork, clock } = this.#options;
+    if (this.isMaster) this.#lifetimes.restore(hostNetwork.observeAddresses(), clock.monotonicMs());
   }
 
   /** Closes the sockets. keepalived keeps running. */
@@ -446,10 +458,10 @@ export class Failover {
    * clients that otherwise only repeat their SYN.
    */
   #forgetFormerMasters(): undefined {
-    const { link } = this.#options;
+    const { hostNetwork } = this.#options;
     const held = this.#router.observeHeld().filter(({ vip }) => ipFamily(vip) === 'IPv4');
-    const stale = [...link.listProbeReplies(held).keys()];
-    if (stale.length > 0) link.deleteNeighbours(stale);
+    const stale = [...hostNetwork.listProbeReplies(held).keys()];
+    if (stale.length > 0) hostNetwork.deleteNeighbours(stale);
   }
 
   #findProblem(): LvsError | undefined {
@@ -496,9 +508,10 @@ export class Failover {
   }
 
   #findLinkIndex({ ip, device }: VrrpInterface): number | undefined {
-    const { link } = this.#options;
-    if (!link.observeAddresses().some((own) => own.ip === ip && own.device === device)) return undefined;
-    return link.observeLinks().find(({ name, isUp }) => name === device && isUp)?.index;
+    const { hostNetwork } = this.#options;
+    if (!hostNetwork.observeAddresses().some((address) => address.ip === ip && address.device === device))
+      return undefined;
+    return hostNetwork.observeLinks().find(({ name, isUp }) => name === device && isUp)?.index;
   }
 
   #compareConnections({ countConnections }: DirectorHealth, nowMs: number): LvsError | undefined {
@@ -511,14 +524,14 @@ export class Failover {
       for (const vip of rules?.sourceVips ?? []) relayed.delete(vip);
       return countConnections(lists.map((vips) => vips.filter((vip) => !relayed.has(vip))));
     };
-    return this.#comparison.check(this.#election.groups, this.peers, count, nowMs);
+    return this.#syncComparison.check(this.#election.groups, this.peers, count, nowMs);
   }
 
   #relayConnections(hasRoleChanged: boolean, nowMs: number): LvsError | undefined {
     const ring = this.#describeRing();
     if (this.vips.all.length === 0) this.packetRules.end();
     else if (ring !== undefined) this.packetRules.reconcile(ring, hasRoleChanged, nowMs);
-    if (this.isOwner && this.packetRules.hasPorts) void this.#relayEntries.sweep(nowMs);
+    if (this.isMaster && this.packetRules.hasPorts) void this.#relayEntries.sweep(nowMs);
     return this.packetRules.problem ?? this.#relayEntries.problem;
   }
 
@@ -526,9 +539,9 @@ export class Failover {
    * Describes the ring of directors in this subnet, each of which relays packets of unknown connections to the next.
    */
   #describeRing(): VrrpRing | undefined {
-    const own = this.#router.peers.vrrpInterface?.ip;
+    const ownIp = this.#router.peers.vrrpInterface?.ip;
     const devices = [...new Set(this.vips.all.map(({ device }) => device))];
-    return own && { neighbours: this.#router.neighbours, own, devices };
+    return ownIp && { neighbours: this.#router.neighbours, ownIp, devices };
   }
 
   #relayRouted({ relay }: DirectorHealth): LvsError | undefined {
@@ -546,14 +559,18 @@ export class Failover {
     );
   }
 
+  /**
+   * Tells `TakeoverWindow` which VIPs are here and elsewhere, so that it knows when connection sync may still be on its
+   * way.
+   */
   #followTakeover({ isDecided }: ElectionState, nowMs: number): void {
-    const { link, peers } = this.#options;
-    const list = (isHeld: boolean) =>
-      this.#election.groups.flatMap(({ isOwner, vips }) => (isOwner === isHeld ? vips : []));
+    const { hostNetwork, peers } = this.#options;
+    const listVips = (isHeld: boolean) =>
+      this.#election.groups.flatMap(({ isMaster, vips }) => (isMaster === isHeld ? vips : []));
     const countSyncingPeers = () => peers?.heard('connectionSync').size ?? 0;
     this.#takeover.follow(
-      { held: list(true), elsewhere: isDecided || countSyncingPeers() > 0 ? list(false) : [] },
-      () => link.listProbeReplies(this.#router.neighbours).size > countSyncingPeers(),
+      { held: listVips(true), elsewhere: isDecided || countSyncingPeers() > 0 ? listVips(false) : [] },
+      () => hostNetwork.listProbeReplies(this.#router.neighbours).size > countSyncingPeers(),
       nowMs,
     );
   }
@@ -563,25 +580,25 @@ export class Failover {
     const { policy } = this.#router;
     if (!policy.isAlone || policy.addressPools.every(({ spec }) => spec.announce?.l2 === undefined))
       return undefined;
-    const vips = this.#options.link
+    const vips = this.#options.hostNetwork
       .observeAddresses()
       .flatMap(({ ip, protocol }) =>
         protocol === vipAddressProtocol && policy.isAnnounced(ip, 'l2') ? ip : [],
       );
     return vips.length === 0
       ? undefined
-      : { ...onlyDirector, groups: [{ virtualRouterId: 0, vips, isOwner: true }] };
+      : { ...onlyDirectorState, groups: [{ virtualRouterId: 0, vips, isMaster: true }] };
   }
 }
 
-const onlyDirector: Omit<FailoverState, 'groups'> = {
-  isOwner: true,
+const onlyDirectorState: Omit<FailoverState, 'groups'> = {
+  isMaster: true,
   isAlone: true,
   deadVrrpDevice: undefined,
   unreachable: [],
   isDecided: true,
   hasLeft: false,
-  heldUnheard: [],
+  heldWithoutAdverts: [],
   hasSplitBrain: false,
   unheld: [],
   unassigned: [],

@@ -12,6 +12,6 @@ export { findVrrpInterface, assertSameNetwork } from './keepalived/keepalived-co
 export { findKeepalived, keepalivedVersion } from './keepalived/keepalived-process.ts';
 export { warnOfSettings, type SettingFacts } from './keepalived/setting-warnings.ts';
 export type { UnfitReason } from './keepalived/priority.ts';
-export type { VipLink } from './addresses/shared-vips.ts';
+export type { VipBinder } from './addresses/shared-vips.ts';
 export type { SharedVipChange } from './keepalived/sharing.ts';
 export type { RepairGate } from './repair-gate.ts';

@@ -34,15 +34,15 @@ export function parseKeys(text: string, name: string): KeyReading {
   return { keys: undefined, problem };
 }
 
-export function readKeyFile(configured: string | undefined): KeyReading {
-  const path = configured ?? defaultKeyFile;
+export function readKeyFile(configuredPath: string | undefined): KeyReading {
+  const path = configuredPath ?? defaultKeyFile;
   const name = `The key file ${path}`;
   try {
-    const stats = statSync(path, { throwIfNoEntry: configured !== undefined });
+    const stats = statSync(path, { throwIfNoEntry: configuredPath !== undefined });
     if (stats === undefined) return { keys: [] };
     // Reading a pipe would block the director.
-    const isPlain = stats.isFile() && stats.size <= maxFileBytes;
-    const reading = parseKeys(isPlain ? readFileSync(path, 'latin1') : '', name);
+    const isSmallFile = stats.isFile() && stats.size <= maxFileBytes;
+    const reading = parseKeys(isSmallFile ? readFileSync(path, 'latin1') : '', name);
     if (reading.problem !== undefined || (Number(stats.mode) & 0o006) === 0) return reading;
     return { ...reading, problem: `${name} is open to all users of this host. Run "chmod 600 ${path}".` };
   } catch (error) {

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IpAddress } from '#base';
 import type { Envelope } from './envelope.ts';
-import { nonceBytes, type ChallengeResponse } from './greetings.ts';
+import { nonceBytes, type ChallengeResponse } from './challenges.ts';
 import { silentBeats } from './last-messages.ts';
 import { ReplayWindow } from './replay-window.ts';
 
@@ -13,7 +13,7 @@ export class Peer {
   readonly ip: IpAddress;
   /** Its last response. Undefined for a release before 0.3.0. */
   response: ChallengeResponse | undefined;
-  #window: ReplayWindow | undefined;
+  #replayWindow: ReplayWindow | undefined;
   /** The nonces that a response may repeat, oldest first. */
   #nonces: readonly string[] = [];
   #beats = 0;
@@ -72,12 +72,12 @@ export class Peer {
   }
 
   hasSession(session: string): boolean {
-    return this.#window?.session === session;
+    return this.#replayWindow?.session === session;
   }
 
   /** Whether an authenticated message of its current session is no replay. The message then counts as seen. */
   admit({ counter }: Envelope): boolean {
-    return this.#window?.admit(counter) === true;
+    return this.#replayWindow?.admit(counter) === true;
   }
 
   notePlain(isOnGroup: boolean): void {
@@ -99,8 +99,8 @@ export class Peer {
     // This nonce and older ones are dropped. Otherwise, a replayed response from an earlier session could bring that
     // session back.
     this.#nonces = this.#nonces.slice(index + 1);
-    if (this.hasSession(envelope.session)) this.#window?.renew(envelope.counter);
-    else this.#window = new ReplayWindow(envelope.session, envelope.counter);
+    if (this.hasSession(envelope.session)) this.#replayWindow?.renew(envelope.counter);
+    else this.#replayWindow = new ReplayWindow(envelope.session, envelope.counter);
     return true;
   }
 

@@ -63,8 +63,11 @@ export class Peers {
   }
 
   /** This director's address once it is known, and the number of directors, this one included. */
-  get members(): { readonly own: IpAddress | undefined; readonly count: number } {
-    return { own: this.#unicast?.own.ip, count: (this.#options.directors ?? this.#clusterDirectors).length };
+  get members(): { readonly ownIp: IpAddress | undefined; readonly count: number } {
+    return {
+      ownIp: this.#unicast?.ownAddress.ip,
+      count: (this.#options.directors ?? this.#clusterDirectors).length,
+    };
   }
 
   /** Sets all directors of a cluster, this one included. It takes effect in the next beat. */
@@ -157,24 +160,25 @@ export class Peers {
   #connect(): void {
     const group = this.#syncGroupMembers;
     const candidates =
-      this.#options.directors ?? (group === undefined ? this.#clusterDirectors : [group.own]);
+      this.#options.directors ?? (group === undefined ? this.#clusterDirectors : [group.ownIp]);
     const openSocket = this.#unicast?.isClosed === false ? this.#unicast : undefined;
-    const isCurrent = openSocket !== undefined && candidates.includes(openSocket.own.ip);
+    const isCurrent = openSocket !== undefined && candidates.includes(openSocket.ownAddress.ip);
     if (!isCurrent) {
       openSocket?.close();
       this.#unicast = undefined;
     }
     if (candidates.length === 0) return;
-    const own = isCurrent ? openSocket.own : findOwnAddress(candidates);
-    const ip = own?.ip ?? group?.own;
+    const ownAddress = isCurrent ? openSocket.ownAddress : findOwnAddress(candidates);
+    const ip = ownAddress?.ip ?? group?.ownIp;
     if (ip === undefined) return;
+    // These directors are not in the multicast group of connection sync.
     const outsiders = this.#clusterDirectors.filter((other) => group?.others.includes(other) !== true);
     this.#others = [...new Set([...candidates, ...outsiders, ...(group?.others ?? [])])].filter(
       (other) => other !== ip,
     );
-    this.#trust.follow({ own: ip, others: this.#others, outsiders, syncSources: group?.syncSources ?? [] });
-    if (own !== undefined)
-      this.#unicast ??= new UnicastSocket(own, this.#fullTtlSenders, (bytes, from) =>
+    this.#trust.follow({ ownIp: ip, others: this.#others, outsiders, syncSources: group?.syncSources ?? [] });
+    if (ownAddress !== undefined)
+      this.#unicast ??= new UnicastSocket(ownAddress, this.#fullTtlSenders, (bytes, from) =>
         this.#receive(bytes, from, false),
       );
   }
@@ -202,10 +206,10 @@ export class Peers {
 
   #report(problems: readonly PeerProblem[]): void {
     if (isEqualJson(problems, this.#problems)) return;
-    const known = new Set(this.#problems.map(({ message }) => message));
+    const knownMessages = new Set(this.#problems.map(({ message }) => message));
     this.#problems = problems;
     for (const { reason, message } of problems)
-      if (!known.has(message)) this.#options.logger.warn(message, { reason });
+      if (!knownMessages.has(message)) this.#options.logger.warn(message, { reason });
     this.#onChange();
   }
 }

@@ -31,10 +31,11 @@ export class ReportExchange<Name extends string> {
   /** Call it every second. It sends a changed report at once, and repeats an unchanged one about every `beatMs`. */
   publish(report: Report<Name>): void {
     const [text, atMs] = [JSON.stringify(report), this.#clock.monotonicMs()];
-    const same = this.#sent?.text === text ? this.#sent : undefined;
-    if (same !== undefined && atMs - same.atMs < 0.75 * beatMs) return;
+    const unchangedReport = this.#sent?.text === text ? this.#sent : undefined;
+    if (unchangedReport !== undefined && atMs - unchangedReport.atMs < 0.75 * beatMs) return;
     const bytes =
-      same?.bytes ?? Buffer.concat([Buffer.from(messageTags[this.#kind] + format), deflateRawSync(text)]);
+      unchangedReport?.bytes ??
+      Buffer.concat([Buffer.from(messageTags[this.#kind] + format), deflateRawSync(text)]);
     this.#sent = { text, bytes, atMs };
     this.#peers.send(bytes);
   }

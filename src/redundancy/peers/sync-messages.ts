@@ -3,11 +3,12 @@ import type { SourceNatEntry } from '#host-network';
 import { messageTags } from './message-kinds.ts';
 
 /**
- * The datagrams that directors send to each other, beside those of the kernel's sync daemon. Numbers are big-endian.
+ * The datagrams that directors send to each other for connection sync, beside those of the kernel's sync daemon. They
+ * carry SNAT state. Numbers are big-endian.
  *
  * ```
- * header  "LV", version (1 byte), sync ID (1), session (4)
- * entry   address length (1), client, VIP, real server, their three ports (2 each), source port (2)
+ * header "LV", version (1 byte), sync ID (1), session (4)
+ * entry address length (1), client, VIP, real server, their three ports (2 each), source port (2)
  * ```
  */
 export interface SyncMessage {
@@ -61,11 +62,17 @@ function encodeEntry({
   serverPort,
   sourcePort,
 }: SourceNatEntry): Uint8Array {
-  const first = ipToBytes(client);
+  const clientBytes = ipToBytes(client);
   const ports = Buffer.alloc(portsBytes);
   for (const [index, value] of [clientPort, port, serverPort, sourcePort].entries())
     ports.writeUInt16BE(value, 2 * index);
-  return Buffer.concat([Uint8Array.of(first.length), first, ipToBytes(vip), ipToBytes(rip), ports]);
+  return Buffer.concat([
+    Uint8Array.of(clientBytes.length),
+    clientBytes,
+    ipToBytes(vip),
+    ipToBytes(rip),
+    ports,
+  ]);
 }
 
 function decodeEntry(bytes: Buffer, size: number): SourceNatEntry {

@@ -10,17 +10,17 @@
 import { randomBytes } from 'node:crypto';
 import { ipFamily, type IpAddress, type Logger } from '#base';
 import { isEnvelope, openEnvelope, sealEnvelope, sessionBytes } from './envelope.ts';
-import { decodeChallenge, decodeResponse, encodeChallenge, encodeResponse } from './greetings.ts';
+import { decodeChallenge, decodeResponse, encodeChallenge, encodeResponse } from './challenges.ts';
 import { Peer } from './peer.ts';
 import type { ProvenPeers } from './proven-peers.ts';
 import { isEmptyMessage } from './sync-messages.ts';
 
 export interface Members {
-  readonly own: IpAddress;
+  readonly ownIp: IpAddress;
   readonly others: readonly IpAddress[];
   /**
-   * The other directors that are not in the multicast group of connection sync, such as those in other subnets. @default
-   * none
+   * The other directors that are not in the multicast group of connection sync, such as those in other subnets.
+   * @default none
    */
   readonly outsiders?: readonly IpAddress[];
   /** The IPv4 addresses from which this director may send to the sync group. */
@@ -34,7 +34,7 @@ export interface TrustedMessage {
 }
 
 export class PeerTrust {
-  readonly #proven: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>;
+  readonly #provenPeers: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>;
   readonly #logger: Logger;
   readonly #send: (bytes: Buffer, to: IpAddress) => void;
   readonly #session = randomBytes(sessionBytes).toString('hex');
@@ -42,7 +42,7 @@ export class PeerTrust {
   #keys: readonly string[] = [];
   #members: Members | undefined;
   #peers: readonly Peer[] = [];
-  #inGroup: readonly Peer[] = [];
+  #peersInGroup: readonly Peer[] = [];
   /** Whether an unknown director or session has already caused extra challenges since the last `beat`. */
   #hasChallengedAgain = false;
 
@@ -51,7 +51,7 @@ export class PeerTrust {
     logger: Logger,
     send: (bytes: Buffer, to: IpAddress) => void,
   ) {
-    this.#proven = proven;
+    this.#provenPeers = proven;
     this.#logger = logger;
     this.#send = send;
   }
@@ -64,17 +64,18 @@ export class PeerTrust {
   /** An empty list turns authentication off, and forgets who has proven a key. */
   setKeys(keys: readonly string[]): void {
     this.#keys = keys;
-    if (keys.length === 0) this.#proven.keepOnly([]);
+    if (keys.length === 0) this.#provenPeers.keepOnly([]);
   }
 
   follow(members: Members): void {
-    const known = this.#peers;
+    const knownPeers = this.#peers;
     this.#members = members;
-    this.#peers = members.others.map((ip) => known.find((peer) => peer.ip === ip) ?? new Peer(ip));
-    this.#inGroup = this.#peers.filter(({ ip }) => members.outsiders?.includes(ip) !== true);
-    this.#proven.keepOnly(members.others);
+    this.#peers = members.others.map((ip) => knownPeers.find((peer) => peer.ip === ip) ?? new Peer(ip));
+    this.#peersInGroup = this.#peers.filter(({ ip }) => members.outsiders?.includes(ip) !== true);
+    this.#provenPeers.keepOnly(members.others);
   }
 
+  /** Call it at the interval of the challenges (`beatMs`). Peers count time in these calls. */
   beat(): void {
     for (const peer of this.#peers) peer.beat();
     this.#hasChallengedAgain = false;
@@ -97,14 +98,16 @@ export class PeerTrust {
   /** Returns the forms of a message that the sync group needs. Call it just before they leave. */
   wrapForGroup(message: Buffer): readonly Buffer[] {
     return [
-      ...(this.#inGroup.some((peer) => this.#needsEnvelope(peer)) ? [this.#seal(message)] : []),
-      ...(this.#keys.length === 0 || this.#inGroup.some((peer) => this.#needsPlain(peer)) ? [message] : []),
+      ...(this.#peersInGroup.some((peer) => this.#needsEnvelope(peer)) ? [this.#seal(message)] : []),
+      ...(this.#keys.length === 0 || this.#peersInGroup.some((peer) => this.#needsPlain(peer))
+        ? [message]
+        : []),
     ];
   }
 
   /** @returns undefined for a challenge or its response, and for what does not come from a director */
   receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): TrustedMessage | undefined {
-    const peer = (isOnGroup ? this.#inGroup : this.#peers).find(
+    const peer = (isOnGroup ? this.#peersInGroup : this.#peers).find(
       ({ ip, response }) => ip === sender || (isOnGroup && response?.syncSources.includes(sender) === true),
     );
     if (isEnvelope(bytes)) return peer && this.#receiveEnvelope(bytes, peer);
@@ -112,9 +115,9 @@ export class PeerTrust {
     // A director with an IPv6 address sends to the group from an IPv4 address, which is known only from its response to
     // a challenge. Until each has responded, any sender may be a director.
     const mayBeDirector = ({ ip, response }: Peer): boolean =>
-      response === undefined && !this.#proven.has(ip);
-    const isIpv6 = this.#members !== undefined && ipFamily(this.#members.own) === 'IPv6';
-    return isOnGroup && isIpv6 && this.#inGroup.some(mayBeDirector)
+      response === undefined && !this.#provenPeers.has(ip);
+    const isIpv6 = this.#members !== undefined && ipFamily(this.#members.ownIp) === 'IPv6';
+    return isOnGroup && isIpv6 && this.#peersInGroup.some(mayBeDirector)
       ? { message: bytes, from: sender }
       : undefined;
   }
@@ -140,7 +143,7 @@ export class PeerTrust {
     return this.#peers.flatMap(({ ip, response, isLegacy, staysUnauthenticated }) => {
       if (!staysUnauthenticated) return [];
       const hasKey = !isLegacy && response?.hasKey === true;
-      const isProven = this.#proven.has(ip);
+      const isProven = this.#provenPeers.has(ip);
       if (this.#keys.length === 0 && !hasKey && !isProven) return [];
       let cause = isLegacy ? 'does not respond to challenges' : `has ${hasKey ? 'another' : 'no'} key`;
       if (this.#keys.length === 0) cause = `${hasKey ? 'has' : 'had'} a key, and this one has none`;
@@ -156,9 +159,9 @@ export class PeerTrust {
     const response = decodeResponse(envelope.message);
     if (response !== undefined) {
       const wasAuthenticated = peer.isAuthenticated;
-      if (!peer.noteResponse(response, envelope) || (wasAuthenticated && this.#proven.has(peer.ip)))
+      if (!peer.noteResponse(response, envelope) || (wasAuthenticated && this.#provenPeers.has(peer.ip)))
         return undefined;
-      this.#proven.add(peer.ip);
+      this.#provenPeers.add(peer.ip);
       this.#logger.info('a director has proven the key', { director: peer.ip });
     } else if (peer.hasSession(envelope.session)) {
       if (peer.admit(envelope)) return { message: envelope.message, from: peer.ip };
@@ -179,7 +182,7 @@ export class PeerTrust {
     peer.notePlain(isOnGroup);
     const nonce = decodeChallenge(bytes);
     const response = decodeResponse(bytes);
-    const isProven = this.#proven.has(peer.ip);
+    const isProven = this.#provenPeers.has(peer.ip);
     if (nonce !== undefined) {
       this.#respond(nonce, peer);
       // Our response proves the key, so that director now ignores our plain messages. It gets envelopes only after it
@@ -201,15 +204,15 @@ export class PeerTrust {
    */
   #respond(nonce: string, { ip }: Peer): void {
     if (this.#members === undefined) return;
-    const { own, syncSources } = this.#members;
+    const { ownIp, syncSources } = this.#members;
     const hasKey = this.#keys.length > 0;
-    const response = encodeResponse({ nonce, hasKey, from: own, syncSources });
+    const response = encodeResponse({ nonce, hasKey, from: ownIp, syncSources });
     if (hasKey) this.#send(this.#seal(response), ip);
     this.#send(response, ip);
   }
 
   #needsEnvelope({ ip }: Peer): boolean {
-    return this.#keys.length > 0 && this.#proven.has(ip);
+    return this.#keys.length > 0 && this.#provenPeers.has(ip);
   }
 
   #needsPlain(peer: Peer): boolean {

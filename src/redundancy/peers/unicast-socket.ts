@@ -34,8 +34,8 @@ export interface OwnAddress {
 }
 
 /**
- * Finds one of these addresses on the host. That is expensive with thousands of VIPs. @returns undefined if it has none
- * of them
+ * Finds one of these addresses on the host. That is expensive with thousands of VIPs.
+ * @returns undefined if the host has none of them
  */
 export function findOwnAddress(candidates: readonly IpAddress[]): OwnAddress | undefined {
   for (const { address, cidr, internal } of Object.values(networkInterfaces()).flatMap((all = []) => all)) {
@@ -50,7 +50,7 @@ export function findOwnAddress(candidates: readonly IpAddress[]): OwnAddress | u
 
 /** A socket on this director's own address. It never keeps the process alive. */
 export class UnicastSocket {
-  readonly own: OwnAddress;
+  readonly ownAddress: OwnAddress;
   readonly #fd: number;
   readonly #sendErrors = new Map<IpAddress, string>();
   #socket: Socket | undefined;
@@ -60,16 +60,16 @@ export class UnicastSocket {
 
   /** @param fullTtlSenders see `requireFullTtl` */
   constructor(
-    own: OwnAddress,
+    ownAddress: OwnAddress,
     fullTtlSenders: readonly IpAddress[],
     receive: (bytes: Buffer, from: IpAddress) => void,
   ) {
     const libc = loadLibc();
-    const family = ipFamily(own.ip);
+    const family = ipFamily(ownAddress.ip);
     const [level, option] = ttlOptions[family];
     const ttl = new Uint8Array(Int32Array.of(fullTtl).buffer);
-    const address = encodeSocketAddress(own.ip, port);
-    this.own = own;
+    const address = encodeSocketAddress(ownAddress.ip, port);
+    this.ownAddress = ownAddress;
     const fd = (this.#fd = libc.socket(socketDomains[family], socketType, 0));
     if (fd >= 0) this.requireFullTtl(fullTtlSenders);
     if (
@@ -105,11 +105,11 @@ export class UnicastSocket {
    * applies only to directors on this host's link, whose datagrams pass no router.
    */
   requireFullTtl(directors: readonly IpAddress[]): void {
-    const { ip: own, subnet } = this.own;
+    const { ip: ownIp, subnet } = this.ownAddress;
     const onLink = directors.filter((ip) => subnet !== undefined && isInCidr(ip, subnet));
     if (this.isClosed || isSameList(onLink, this.#filteredSenders)) return;
     const libc = loadLibc();
-    const isAttached = libc.attachFilter(this.#fd, compileTtlFilter(ipFamily(own), onLink)) === 0;
+    const isAttached = libc.attachFilter(this.#fd, compileTtlFilter(ipFamily(ownIp), onLink)) === 0;
     this.#filterError = isAttached
       ? undefined
       : `the TTL cannot be checked (${getSystemErrorName(-libc.errno())})`;
@@ -117,7 +117,7 @@ export class UnicastSocket {
   }
 
   send(bytes: Uint8Array, to: IpAddress): void {
-    if (this.isClosed || ipFamily(to) !== ipFamily(this.own.ip)) return;
+    if (this.isClosed || ipFamily(to) !== ipFamily(this.ownAddress.ip)) return;
     this.#socket?.send(bytes, port, to, (error) => {
       if (error === null) this.#sendErrors.delete(to);
       else this.#sendErrors.set(to, error.message);

@@ -1,7 +1,7 @@
 import { attempt, ipBits, ipFamily, type LvsError } from '#base';
 import type { HostNetwork, ObservedAddress, VipBinding } from '#host-network';
 import { repairSubjects } from '#plan';
-import type { SharedGroup } from '../keepalived/address-groups.ts';
+import type { VrrpGroup } from '../keepalived/address-groups.ts';
 import {
   placeholderAddress,
   watchdogAddress,
@@ -25,7 +25,7 @@ const firstRenewalMs = 3000;
 /** keepalived has this long to add an address that is new in its configuration. */
 const addTimeoutMs = 2000;
 
-type AddressLink = Pick<
+type AddressNetwork = Pick<
   HostNetwork,
   'observeLinks' | 'observeAddresses' | 'setVipLifetime' | 'announceVips' | 'removeAddresses'
 >;
@@ -43,8 +43,8 @@ const watchdogOf = ({ virtualRouterId }: InstanceAddresses): AddressOnDevice => 
  */
 export class AddressLifetimes {
   readonly #router: VrrpRouter;
-  readonly #link: AddressLink;
-  readonly #gate: RepairGate;
+  readonly #hostNetwork: AddressNetwork;
+  readonly #repairGate: RepairGate;
   /** For each address of this master, the time from which it counts as lost if it is absent. */
   #dueMs: ReadonlyMap<string, number> = new Map();
   /** The host's addresses when none of ours was missing. */
@@ -56,21 +56,21 @@ export class AddressLifetimes {
   /** Why the addresses of an instance that has moved away are still here. */
   failure: LvsError | undefined;
 
-  constructor(router: VrrpRouter, link: AddressLink, gate: RepairGate) {
+  constructor(router: VrrpRouter, hostNetwork: AddressNetwork, repairGate: RepairGate) {
     this.#router = router;
-    this.#link = link;
-    this.#gate = gate;
+    this.#hostNetwork = hostNetwork;
+    this.#repairGate = repairGate;
   }
 
   /** Renews the lifetimes when that is due, which is expensive with thousands of addresses. Call it once a second. */
-  renew(groups: readonly SharedGroup[], nowMs: number): void {
+  renew(groups: readonly VrrpGroup[], nowMs: number): void {
     if (this.#masterIdsAtRenewal === undefined) this.#makePlaceholdersPermanent();
-    const masterIds = groups.filter(({ isOwner }) => isOwner).map(({ virtualRouterId }) => virtualRouterId);
+    const masterIds = groups.filter(({ isMaster }) => isMaster).map(({ virtualRouterId }) => virtualRouterId);
     if (masterIds.some((id) => this.#masterIdsAtRenewal?.includes(id) !== true))
       this.#renewAtMs = nowMs + firstRenewalMs;
     this.#masterIdsAtRenewal = masterIds;
     if (masterIds.length === 0 || nowMs < this.#renewAtMs) return;
-    const heldInstances = this.#listHeldInstances(this.#link.observeAddresses());
+    const heldInstances = this.#listHeldInstances(this.#hostNetwork.observeAddresses());
     this.#addOrRenew(
       [...this.#router.observeHeld(), ...heldInstances.map(watchdogOf).map(toBinding)],
       heldInstances,
@@ -85,7 +85,7 @@ export class AddressLifetimes {
    */
   restore(hostAddresses: readonly ObservedAddress[], nowMs: number): void {
     if (hostAddresses === this.#lastCompleteAddresses) return;
-    const current = this.#link.observeAddresses();
+    const current = this.#hostNetwork.observeAddresses();
     this.#removeLeftOvers(current);
     const heldInstances = this.#listHeldInstances(current);
     const missing = this.#findMissing(heldInstances, current, nowMs);
@@ -93,11 +93,11 @@ export class AddressLifetimes {
       missing.length === 0 && this.failure === undefined ? hostAddresses : undefined;
     const lost = this.#selectRestorable(missing, current, nowMs);
     if (lost.length === 0) return;
-    const isRestored = this.#gate.run(repairSubjects.sharedVips, () => {
+    const isRestored = this.#repairGate.run(repairSubjects.sharedVips, () => {
       this.#addOrRenew(lost.map(toBinding), heldInstances);
       const held = new Set(this.#router.observeHeld().map(({ vip }) => vip));
       const restored = lost.filter(({ ip }) => held.has(ip));
-      this.#link.announceVips(restored.map(toBinding));
+      this.#hostNetwork.announceVips(restored.map(toBinding));
       return restored.map(nameOf);
     });
     if (isRestored) return;
@@ -153,7 +153,7 @@ export class AddressLifetimes {
       !hostAddresses.some(({ ip }) => ip === peers.vrrpInterface?.ip)
     )
       return [];
-    const links = this.#link.observeLinks().filter(({ isUp, hasCarrier }) => isUp && hasCarrier);
+    const links = this.#hostNetwork.observeLinks().filter(({ isUp, hasCarrier }) => isUp && hasCarrier);
     return missing.filter(
       (address) =>
         nowMs >= (this.#dueMs.get(nameOf(address)) ?? nowMs) &&
@@ -162,13 +162,13 @@ export class AddressLifetimes {
   }
 
   /**
-   * Adds or renews addresses, and removes them again if keepalived has resigned meanwhile. keepalived removes the
-   * placeholder address that marks a master first (vrrp_restore_interface). So while that is present, keepalived has
-   * yet to remove the other addresses, and will do so itself.
+   * Adds or renews addresses, and removes them again if keepalived has resigned meanwhile. When it resigns, keepalived
+   * first removes the placeholder address on `lo` that marks a master (vrrp_restore_interface). So while that is
+   * present, keepalived has yet to remove the other addresses, and will do so itself.
    */
   #addOrRenew(bindings: readonly VipBinding[], heldInstances: readonly InstanceAddresses[]): void {
-    this.#link.setVipLifetime(bindings, lifetimeSeconds);
-    const hostAddresses = this.#link.observeAddresses();
+    this.#hostNetwork.setVipLifetime(bindings, lifetimeSeconds);
+    const hostAddresses = this.#hostNetwork.observeAddresses();
     const resigned = heldInstances.filter(
       ({ virtualRouterId }) => !isMasterOf(virtualRouterId, hostAddresses),
     );
@@ -178,23 +178,23 @@ export class AddressLifetimes {
   #remove(addresses: readonly AddressOnDevice[]): LvsError | undefined {
     if (addresses.length === 0) return undefined;
     const names = new Set(addresses.map(nameOf));
-    const found = this.#link
+    const found = this.#hostNetwork
       .observeAddresses()
       .filter((address) => address.prefixLength === ipBits(address.family) && names.has(nameOf(address)));
     if (found.length === 0) return undefined;
     return attempt((): undefined => {
-      this.#link.removeAddresses(found);
+      this.#hostNetwork.removeAddresses(found);
     });
   }
 
   /**
-   * Makes the placeholder addresses permanent, which mark the master of each instance. Up to version 0.3.0, the
-   * placeholder of an instance without a VIP on the VRRP interface had a lifetime.
+   * Makes the placeholder addresses permanent, which keepalived puts on `lo` to mark the master of each instance. Up to
+   * version 0.3.0, the placeholder of an instance without a VIP on the VRRP interface had a lifetime.
    */
   #makePlaceholdersPermanent(): void {
     const { vrrpInterface } = this.#router.peers;
     if (vrrpInterface === undefined) return;
-    const hostAddresses = this.#link.observeAddresses();
+    const hostAddresses = this.#hostNetwork.observeAddresses();
     const placeholders = this.#router.configured
       .filter(
         ({ virtualRouterId, addresses }) =>
@@ -204,7 +204,7 @@ export class AddressLifetimes {
       .map(({ virtualRouterId }) =>
         toBinding({ ip: placeholderAddress(virtualRouterId, ipFamily(vrrpInterface.ip)), device: 'lo' }),
       );
-    this.#link.setVipLifetime(placeholders, undefined);
+    this.#hostNetwork.setVipLifetime(placeholders, undefined);
   }
 
   /**

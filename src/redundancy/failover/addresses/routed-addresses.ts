@@ -5,14 +5,14 @@ import { isOwnAddress, routedVipDevice, type HostNetwork, type VipBinding } from
 import { writeFileAtomically, recordWriteResult } from '#runtime';
 import type { RoutedMaster } from '../keepalived/keepalived-configuration.ts';
 
-type RoutedLink = Pick<HostNetwork, 'observeAddresses' | 'setVipLifetime' | 'keepLocalRoutes'>;
+type RoutedVipNetwork = Pick<HostNetwork, 'observeAddresses' | 'setVipLifetime' | 'keepLocalRoutes'>;
 
 /** How often the lifetimes are renewed. */
 const renewMs = 15_000;
 /**
- * How long the last election result still counts while keepalived does not run. It may be down briefly, and in a pod it
- * exits just before the director. On exit, it gives the VIPs a lifetime of a minute, so the director must make them
- * permanent before that ends.
+ * How long the last election result still counts while keepalived does not run. keepalived may be down briefly, and in
+ * a pod it exits just before the director. On exit, it gives the VIPs a lifetime of a minute, so the director must make
+ * them permanent before that ends.
  */
 const resultExpiryMs = 30_000;
 
@@ -25,7 +25,7 @@ const resultExpiryMs = 30_000;
  * kernel serves the traffic that still arrives.
  */
 export class RoutedAddresses {
-  readonly #link: RoutedLink;
+  readonly #hostNetwork: RoutedVipNetwork;
   readonly #commands: RoutedMaster['commands'];
   readonly #lifetimeSeconds: number;
   #vipsInCommands: readonly IpAddress[] | undefined;
@@ -34,8 +34,8 @@ export class RoutedAddresses {
   #renewedMs = Number.NEGATIVE_INFINITY;
   #elected: { readonly routedMaster: 'This' | 'Other'; readonly atMs: number } | undefined;
 
-  constructor(link: RoutedLink, commands: RoutedMaster['commands'], lifetimeSeconds: number) {
-    this.#link = link;
+  constructor(hostNetwork: RoutedVipNetwork, commands: RoutedMaster['commands'], lifetimeSeconds: number) {
+    this.#hostNetwork = hostNetwork;
     this.#lifetimeSeconds = lifetimeSeconds;
     this.#commands = commands;
   }
@@ -61,7 +61,7 @@ export class RoutedAddresses {
     const isDue = routedMaster !== undefined && nowMs - this.#renewedMs >= renewMs;
     if (renewalKey === this.#lastRenewalKey && !isDue) return;
     const boundVips = setRoutedVipLifetimes(
-      this.#link,
+      this.#hostNetwork,
       routedMaster === 'Other' ? this.#lifetimeSeconds : undefined,
     );
     this.#keepRoutes(mayExpire ? boundVips : []);
@@ -75,12 +75,12 @@ export class RoutedAddresses {
    */
   release(bindings: readonly VipBinding[]): void {
     const released = new Set(bindings.map(({ vip }) => vip));
-    const left = this.#routes.filter((vip) => !released.has(vip));
-    if (left.length < this.#routes.length) this.#keepRoutes(left);
+    const remainingRoutes = this.#routes.filter((vip) => !released.has(vip));
+    if (remainingRoutes.length < this.#routes.length) this.#keepRoutes(remainingRoutes);
   }
 
   #keepRoutes(vips: readonly IpAddress[]): void {
-    this.#link.keepLocalRoutes(vips);
+    this.#hostNetwork.keepLocalRoutes(vips);
     this.#routes = vips;
   }
 
@@ -113,8 +113,11 @@ export class RoutedAddresses {
  * @param seconds the lifetime, or undefined for permanent
  * @returns the addresses that were changed
  */
-export function setRoutedVipLifetimes(link: RoutedLink, seconds: number | undefined): readonly IpAddress[] {
-  const own = link
+export function setRoutedVipLifetimes(
+  hostNetwork: RoutedVipNetwork,
+  seconds: number | undefined,
+): readonly IpAddress[] {
+  const ownBindings = hostNetwork
     .observeAddresses()
     .filter(
       (address) =>
@@ -123,8 +126,8 @@ export function setRoutedVipLifetimes(link: RoutedLink, seconds: number | undefi
         isOwnAddress(address, true),
     )
     .map(({ ip, device }) => ({ vip: ip, device, announce: false }));
-  link.setVipLifetime(own, seconds);
-  return own.map(({ vip }) => vip);
+  hostNetwork.setVipLifetime(ownBindings, seconds);
+  return ownBindings.map(({ vip }) => vip);
 }
 
 /** Replaces a file, in place if the disk is full. With stale commands, keepalived would restore released VIPs. */

@@ -17,18 +17,22 @@ import { isMasterOf, listAddresses, toBinding } from '../vrrp/vrrp-instances.ts'
 import { tryFindVrrpInterface } from '../vrrp/vrrp-peers.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-export type VipLink = Pick<
+export type VipBinder = Pick<
   HostNetwork,
   'observeAddresses' | 'pollAddressesChanged' | 'bindVips' | 'releaseVips'
 >;
 
 /**
- * Binds and releases VIPs as the host's `HostNetwork` does. A shared VIP counts as bound once it is in keepalived's
- * configuration, on the master and the backups alike. Other VIPs are passed on to the host.
+ * Binds and releases VIPs as the host's `HostNetwork` does. A shared VIP is one that VRRP moves between directors. It
+ * counts as bound once it is in keepalived's configuration, on the master and the backups alike. Other VIPs are passed
+ * on to the host.
+ *
+ * keepalived removes its addresses when it starts or exits. So while a VIP passes between the director and keepalived,
+ * the `handover` keeps a copy of it on `lo`.
  */
-export class SharedVips implements VipLink {
+export class SharedVips implements VipBinder {
   readonly #router: VrrpRouter;
-  readonly #link: VipLink;
+  readonly #hostNetwork: VipBinder;
   readonly #routed: Pick<RoutedAddresses, 'release'>;
   /** While an uplink is down, the director binds its VIPs to another device. keepalived keeps them on the uplink. */
   readonly #vips = new Map<IpAddress, { readonly binding: VipBinding; readonly uplink: string }>();
@@ -48,10 +52,10 @@ export class SharedVips implements VipLink {
   /** The kernel's addresses at the last `observeAddresses`. */
   lastObserved: readonly ObservedAddress[] = [];
 
-  constructor(router: VrrpRouter, link: VipLink, routed: Pick<RoutedAddresses, 'release'>) {
+  constructor(router: VrrpRouter, hostNetwork: VipBinder, routed: Pick<RoutedAddresses, 'release'>) {
     this.#routed = routed;
     this.#router = router;
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
     const vips = listAddresses(router.instances).filter(({ ip }) => !router.policy.isGateway(ip));
     for (const vip of vips) this.#vips.set(vip.ip, { binding: toBinding(vip), uplink: vip.device });
     router.handover.resume(vips.map(toBinding));
@@ -78,11 +82,12 @@ export class SharedVips implements VipLink {
    * and keepalived accordingly.
    */
   follow(sharing: SharingInput): SharedVipChange | undefined {
-    const { policy: last, keepalived, handover } = this.#router;
+    const { policy: lastPolicy, keepalived, handover } = this.#router;
     const { directors, addressPools, isComplete } = sharing;
     if (!isComplete && keepalived.configuration !== undefined) return undefined;
-    if (last.source?.addressPools === addressPools && last.source.directors === directors) return undefined;
-    const policy = new SharingPolicy(last.configuration, sharing, this.#isAloneAmong(directors));
+    if (lastPolicy.source?.addressPools === addressPools && lastPolicy.source.directors === directors)
+      return undefined;
+    const policy = new SharingPolicy(lastPolicy.configuration, sharing, this.#isAloneAmong(directors));
     this.#router.policy = policy;
     const leaving = [...this.#vips.keys()].filter((ip) => !policy.isShared(ip));
     const released = handover.scheduleReturn(leaving, leaving.length === 0 ? [] : this.#router.observeHeld());
@@ -92,7 +97,7 @@ export class SharedVips implements VipLink {
       // The director probes a released VIP for other holders before it binds it. The last remaining director skips
       // that, so that it does not wait for one that is leaving.
       released: policy.isAlone ? [] : released,
-      isNewlyShared: (vip) => policy.isSharedByPool(vip) && !last.isSharedByPool(vip),
+      isNewlyShared: (vip) => policy.isSharedByPool(vip) && !lastPolicy.isSharedByPool(vip),
     };
   }
 
@@ -115,7 +120,7 @@ export class SharedVips implements VipLink {
   pollAddressesChanged(): boolean {
     const hasChanged = this.#hasChanged;
     this.#hasChanged = false;
-    return this.#link.pollAddressesChanged() || hasChanged;
+    return this.#hostNetwork.pollAddressesChanged() || hasChanged;
   }
 
   /**
@@ -124,14 +129,14 @@ export class SharedVips implements VipLink {
    */
   observeAddresses(): ObservedAddress[] {
     const { policy, handover, instances } = this.#router;
-    const host = this.#link.observeAddresses();
-    this.lastObserved = host;
+    const hostAddresses = this.#hostNetwork.observeAddresses();
+    this.lastObserved = hostAddresses;
     const isRouted = ({ ip, device, protocol }: ObservedAddress): boolean =>
       device === routedVipDevice ||
       (device === withdrawnVipDevice &&
         !handover.has(ip) &&
         (protocol === vipAddressProtocol || this.#withdrawn.has(ip)));
-    const adoptable = findAdoptable(host, policy.configuration);
+    const adoptable = findAdoptable(hostAddresses, policy.configuration);
     const isHidden = (address: ObservedAddress): boolean =>
       (adoptable.has(address) && policy.isShared(address.ip)) ||
       ((this.has(address.ip) || handover.has(address.ip)) && !isRouted(address)) ||
@@ -141,7 +146,7 @@ export class SharedVips implements VipLink {
       (address.device === 'lo' &&
         instances.some((instance) => isMasterOf(instance.virtualRouterId, [address])));
     const bound = [...this.#vips.values()].map(({ binding }) => binding).concat(this.#listReturning());
-    return [...host.filter((address) => !isHidden(address)), ...bound.map(toObserved)];
+    return [...hostAddresses.filter((address) => !isHidden(address)), ...bound.map(toObserved)];
   }
 
   bindVips(bindings: readonly VipBinding[]): VipOutcome[] {
@@ -152,14 +157,14 @@ export class SharedVips implements VipLink {
     for (const { vip, device, isDual } of bindings)
       if (isDual === true && device === withdrawnVipDevice) this.#withdrawn.add(vip);
     if (this.#hasStaleVips) this.configure();
-    const others = this.#link.bindVips(bindings.filter((binding) => !shared.has(binding)));
+    const hostOutcomes = this.#hostNetwork.bindVips(bindings.filter((binding) => !shared.has(binding)));
     for (const binding of shared) {
-      const kept = binding.announce ? undefined : this.#vips.get(binding.vip);
-      this.#vips.set(binding.vip, { binding, uplink: kept?.uplink ?? binding.device });
+      const existing = binding.announce ? undefined : this.#vips.get(binding.vip);
+      this.#vips.set(binding.vip, { binding, uplink: existing?.uplink ?? binding.device });
       this.#all = undefined;
     }
     if (shared.size > 0) this.#releaseLeftOvers();
-    return this.#commit(bindings, shared, others);
+    return this.#commit(bindings, shared, hostOutcomes);
   }
 
   releaseVips(bindings: readonly VipBinding[]): VipOutcome[] {
@@ -178,21 +183,21 @@ export class SharedVips implements VipLink {
     );
     for (const binding of formerlyRouted) shared.add(binding);
     for (const { vip, device } of bindings) if (!isAnnouncedOn(device)) this.#withdrawn.delete(vip);
-    const others = this.#link.releaseVips(bindings.filter((binding) => !shared.has(binding)));
+    const hostOutcomes = this.#hostNetwork.releaseVips(bindings.filter((binding) => !shared.has(binding)));
     handover.end(bindings.filter(({ vip }) => handover.has(vip) && !this.has(vip)));
-    return this.#commit(bindings, shared, others);
+    return this.#commit(bindings, shared, hostOutcomes);
   }
 
   /** Configures keepalived if shared VIPs have changed. @returns the outcomes in the order of `bindings` */
   #commit(
     bindings: readonly VipBinding[],
     shared: ReadonlySet<VipBinding>,
-    others: VipOutcome[],
+    hostOutcomes: VipOutcome[],
   ): VipOutcome[] {
-    if (shared.size === 0) return others;
+    if (shared.size === 0) return hostOutcomes;
     this.#hasChanged = true;
     const sharedOutcome = { isChanged: true, isForeign: false, error: this.configure(), warning: undefined };
-    const byBinding = new Map(others.map((other) => [other.binding, other]));
+    const byBinding = new Map(hostOutcomes.map((outcome) => [outcome.binding, outcome]));
     return bindings.map((binding) => byBinding.get(binding) ?? { binding, ...sharedOutcome });
   }
 
@@ -205,7 +210,7 @@ export class SharedVips implements VipLink {
 
   #isAloneAmong(directors: SharingInput['directors']): boolean {
     if (directors === undefined || directors.length < 2) return directors !== undefined;
-    const found = tryFindVrrpInterface(directors, this.#link.observeAddresses());
+    const found = tryFindVrrpInterface(directors, this.#hostNetwork.observeAddresses());
     return !(found instanceof LvsError) && found.others.length === 0;
   }
 
@@ -223,13 +228,13 @@ export class SharedVips implements VipLink {
   }
 
   #releaseLeftOvers(): void {
-    const leftOvers = this.#link.observeAddresses().filter((address) => this.#isLeftOver(address));
+    const leftOvers = this.#hostNetwork.observeAddresses().filter((address) => this.#isLeftOver(address));
     if (leftOvers.length === 0) return;
     // Newer kernels tag keepalived's addresses with our protocol when the director renews their lifetime.
     const held = new Set(this.#router.observeHeld().map(({ vip }) => vip));
     const bindings = leftOvers.filter(({ ip }) => !held.has(ip)).map(toBinding);
     this.#router.handover.begin(bindings.filter(({ vip }) => this.has(vip)));
-    this.#link.releaseVips(bindings);
+    this.#hostNetwork.releaseVips(bindings);
   }
 }
 

@@ -22,7 +22,7 @@ const roles = ['master', 'backup'] as const;
  */
 export class ConnectionSync {
   readonly #daemons: SyncDaemons;
-  readonly #gate: RepairGate;
+  readonly #repairGate: RepairGate;
   /** A marker file that tells the next process that the daemons are ours. It holds `#boundTo`. */
   readonly #file: string;
   /**
@@ -34,9 +34,9 @@ export class ConnectionSync {
   /** Whether this process has started the daemons. On a full disk, the marker file cannot record that. */
   #hasStartedDaemons = false;
 
-  constructor(daemons: SyncDaemons, stateDirectory: string, gate = immediateRepairGate) {
+  constructor(daemons: SyncDaemons, stateDirectory: string, repairGate = immediateRepairGate) {
     this.#daemons = daemons;
-    this.#gate = gate;
+    this.#repairGate = repairGate;
     this.#file = join(stateDirectory, 'connection-sync');
     this.#boundTo = readText(this.#file) ?? '';
   }
@@ -50,14 +50,14 @@ export class ConnectionSync {
     const desired = { interface: vrrpInterface.device, syncId: syncId(vrrpInterface) };
     const boundTo = `${linkIndex} ${vrrpInterface.ip}`;
     const isStale = ![boundTo, ''].includes(this.#boundTo);
-    const found = this.#daemons.listSyncDaemons();
+    const runningDaemons = this.#daemons.listSyncDaemons();
     const isWanted = (daemon: SyncDaemon): boolean =>
       !isStale && daemon.interface === desired.interface && daemon.syncId === desired.syncId;
     const missing = roles.filter(
-      (state) => !found.some((daemon) => daemon.state === state && isWanted(daemon)),
+      (state) => !runningDaemons.some((daemon) => daemon.state === state && isWanted(daemon)),
     );
     const start = (): readonly string[] => {
-      for (const { state } of found.filter((daemon) => !isWanted(daemon)))
+      for (const { state } of runningDaemons.filter((daemon) => !isWanted(daemon)))
         this.#daemons.stopSyncDaemon(state);
       if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#file))) {
         this.#hasStartedDaemons = true;
@@ -67,9 +67,10 @@ export class ConnectionSync {
       for (const state of missing) this.#start({ state, ...desired });
       return missing.map((state) => `${state} sync daemon on ${desired.interface}`);
     };
-    const isLost = (isStale && found.length > 0) || (this.#isStarted && found.length < roles.length);
+    const isLost =
+      (isStale && runningDaemons.length > 0) || (this.#isStarted && runningDaemons.length < roles.length);
     if (!isLost) start();
-    else if (!this.#gate.run(repairSubjects.syncDaemons, start))
+    else if (!this.#repairGate.run(repairSubjects.syncDaemons, start))
       throw new LvsError('LVS_SYNC_FAILED', 'The sync daemons of IPVS are lost again and again.', {
         hint: 'Find out which program stops them, or creates their interface anew.',
       });

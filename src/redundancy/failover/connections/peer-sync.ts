@@ -2,7 +2,7 @@ import { ipFamily, isEqualJson, LvsError, type Clock, type IpAddress } from '#ba
 import { vipAddressProtocol, type HostNetwork, type PacketRules } from '#host-network';
 import type { OpenConnection } from '#ipvs';
 import { beatMs, type Peers } from '#peers';
-import type { SharedGroup } from '../keepalived/address-groups.ts';
+import type { VrrpGroup } from '../keepalived/address-groups.ts';
 import { syncId, type SyncDaemons } from './connection-sync.ts';
 import type { FailoverConfiguration, VrrpInterface } from '../keepalived/keepalived-configuration.ts';
 import { SourceNatSync } from './source-nat-sync.ts';
@@ -11,7 +11,7 @@ import { SyncSession } from './sync-session.ts';
 
 interface PeerSyncOptions {
   readonly configuration: Pick<FailoverConfiguration, 'synchronizeSourceNAT'>;
-  readonly link: Pick<HostNetwork, 'observeAddresses' | 'conntrack'>;
+  readonly hostNetwork: Pick<HostNetwork, 'observeAddresses' | 'conntrack'>;
   readonly syncDaemons: Pick<SyncDaemons, 'getTimeouts'>;
   readonly peers?: Peers | undefined;
   readonly clock: Clock;
@@ -24,8 +24,8 @@ interface PeerSyncOptions {
 const maxSyncSources = 4;
 
 /**
- * Keeps a `SyncSession`, which supplements the kernel's connection sync, open on the VRRP interface. It replaces the
- * session when that interface or the directors change.
+ * Keeps a `SyncSession` open on the VRRP interface. The session sends what the kernel's connection sync leaves out,
+ * such as idle connections and SNAT state. It is replaced when that interface or the directors change.
  */
 export class PeerSync {
   /** Gets each connection of the VIPs that this director has taken over. */
@@ -38,17 +38,17 @@ export class PeerSync {
   #needsResend = false;
 
   constructor(options: PeerSyncOptions) {
-    const { configuration, link, clock } = options;
+    const { configuration, hostNetwork, clock } = options;
     this.#options = options;
     this.#sourceNat = configuration.synchronizeSourceNAT
-      ? new SourceNatSync(link.conntrack, clock)
+      ? new SourceNatSync(hostNetwork.conntrack, clock)
       : undefined;
   }
 
   /** Call it once a second. @returns why connections are not synchronized @throws LvsError */
   reconcile(
     vrrpInterface: VrrpInterface,
-    groups: readonly SharedGroup[],
+    groups: readonly VrrpGroup[],
     rules: PacketRules | undefined,
   ): LvsError | undefined {
     if (!isEqualJson(vrrpInterface, this.#vrrpInterface)) {
@@ -63,8 +63,8 @@ export class PeerSync {
       const message = `synchronizeSourceNAT needs an IPv4 address on ${vrrpInterface.device}.`;
       return new LvsError('LVS_SYNC_FAILED', message, { hint: 'Add one on each director, and restart it.' });
     }
-    const held = new Set(groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])));
-    return this.#session?.reconcile({ held, isVrrpBackup: groups.some(({ isOwner }) => !isOwner), rules });
+    const held = new Set(groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])));
+    return this.#session?.reconcile({ held, isVrrpBackup: groups.some(({ isMaster }) => !isMaster), rules });
   }
 
   /**
@@ -96,8 +96,9 @@ export class PeerSync {
   }
 
   /**
-   * Lets only these directors send to the kernel's sync daemon. The filter waits until they have had time to report
-   * their source addresses. @throws LvsError
+   * Lets only these directors send to the kernel's sync daemon. The filter waits for two of their heartbeats
+   * (`beatMs`), so that they have had time to report their source addresses.
+   * @throws LvsError
    */
   keepFilter(filter: SyncFilter, directors: readonly IpAddress[]): void {
     const { peers, clock } = this.#options;
@@ -126,7 +127,7 @@ export class PeerSync {
       ownIp,
       syncId: syncId(vrrpInterface),
       peers,
-      members: { own: ip, others, syncSources: [...new Set([ownIp, ...onDevice])] },
+      members: { ownIp: ip, others, syncSources: [...new Set([ownIp, ...onDevice])] },
       sourceNat: this.#sourceNat,
       onInherited: (connection) => this.onInherited?.(connection),
       readIdleSeconds: () => syncDaemons.getTimeouts().tcp,
@@ -135,7 +136,7 @@ export class PeerSync {
   }
 
   #listIpv4Addresses(name: string): readonly IpAddress[] {
-    return this.#options.link
+    return this.#options.hostNetwork
       .observeAddresses()
       .filter(
         ({ device, family, protocol }) =>

@@ -1,4 +1,7 @@
-/** The reasons why connections to routed VIPs break when routers move them, each with its remedy. */
+/**
+ * The reasons why connections to routed VIPs break when routers move them to another director, each with its remedy.
+ * The relay would pass their packets on to the director that has the connection.
+ */
 import { LvsError, type IpAddress } from '#base';
 import { ringTunnel, type HostNetwork, type RingRoute } from '#host-network';
 
@@ -38,10 +41,10 @@ export function suggestTunnel([first]: readonly IpAddress[]): LvsError {
 export function findSysctlProblem(
   { device, families, copies: [copiedFamily], tunnelSource }: RingRoute,
   defaultDevices: readonly string[],
-  link: Pick<HostNetwork, 'sysctls'>,
+  hostNetwork: Pick<HostNetwork, 'sysctls'>,
 ): LvsError | undefined {
   const isEffectivelyOne = (...paths: string[]) =>
-    Math.max(...[...link.sysctls.read(paths).values()].map(Number)) === 1;
+    Math.max(...[...hostNetwork.sysctls.read(paths).values()].map(Number)) === 1;
   const isOffDefaultRoute =
     tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);
   const filter = `net/ipv4/conf/${device}/rp_filter`;

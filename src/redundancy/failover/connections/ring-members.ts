@@ -21,7 +21,7 @@ const silentMs = 1500;
 const replyTimeoutMs = 3500;
 
 export interface RingMembersOptions {
-  readonly link: Pick<HostNetwork, 'listProbeReplies' | 'probeNeighbours'>;
+  readonly hostNetwork: Pick<HostNetwork, 'listProbeReplies' | 'probeNeighbours'>;
   readonly peers?: Pick<Peers, 'listen' | 'send'> | undefined;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
@@ -59,7 +59,7 @@ export class RingMembers {
     this.#options.peers?.send(Buffer.from([...magic, isMember ? this.#transport : transports.none]));
   }
 
-  /** Whether this director is known to be no member, or a member whose hardware address is known. */
+  /** Whether the director at `ip` is known to be no member, or is a member whose hardware address is known. */
   isKnown(ip: IpAddress): boolean {
     return this.#members.get(ip)?.hardwareAddress !== undefined || this.#nonMembers.has(ip);
   }
@@ -70,14 +70,14 @@ export class RingMembers {
    */
   refresh(
     candidates: readonly IpAddress[],
-    own: { readonly ip: IpAddress; readonly device: string },
+    ownAddress: { readonly ip: IpAddress; readonly device: string },
   ): ReadonlyMap<IpAddress, string | undefined> {
-    const { link, clock } = this.#options;
+    const { hostNetwork, clock } = this.#options;
     const nowMs = clock.monotonicMs();
     const hasTunnel = this.#transport === transports.tunnel;
-    const bindings = candidates.map((vip) => ({ vip, device: own.device, announce: true }));
-    const replies = link.listProbeReplies(hasTunnel ? [] : bindings);
-    const found = new Map<IpAddress, string | undefined>();
+    const bindings = candidates.map((vip) => ({ vip, device: ownAddress.device, announce: true }));
+    const replies = hostNetwork.listProbeReplies(hasTunnel ? [] : bindings);
+    const liveMembers = new Map<IpAddress, string | undefined>();
     for (const binding of bindings) {
       const ip = binding.vip;
       const member = this.#members.get(ip);
@@ -89,13 +89,13 @@ export class RingMembers {
         this.#members.delete(ip);
         continue;
       }
-      found.set(ip, member.hardwareAddress);
+      liveMembers.set(ip, member.hardwareAddress);
       if (!isDue || (hardwareAddress !== undefined && nowMs - member.heardMs < silentMs)) continue;
       member.probedMs = nowMs;
-      if (hasTunnel) this.#probeByTcp(ip, own.ip);
-      else link.probeNeighbours([binding]);
+      if (hasTunnel) this.#probeByTcp(ip, ownAddress.ip);
+      else hostNetwork.probeNeighbours([binding]);
     }
-    return found;
+    return liveMembers;
   }
 
   /**

@@ -16,7 +16,7 @@ import {
 import { readConnectionTable, type ConnectionTableEntry } from '#ipvs';
 
 export interface RingRecordOptions {
-  readonly link: Pick<HostNetwork, 'ringSets' | 'ringTable'>;
+  readonly hostNetwork: Pick<HostNetwork, 'ringSets' | 'ringTable'>;
   readonly clock: Pick<Clock, 'monotonicMs'>;
 }
 
@@ -56,19 +56,24 @@ export class RingRecord {
    * not deleted, because a saved firewall that names them may be loaded again.
    */
   chooseStorage(current: Ring['record'] = 'Nftables'): Ring['record'] {
-    const { link, clock } = this.#options;
-    if (!link.ringTable.isAvailable) return 'Ipsets';
+    const { hostNetwork, clock } = this.#options;
+    if (!hostNetwork.ringTable.isAvailable) return 'Ipsets';
     const isComplete = !this.#needsCopyFromIpvs && clock.monotonicMs() >= (this.#completeAtMs ?? Infinity);
     return current === 'Nftables' || isComplete ? 'Nftables' : 'Both';
   }
 
-  /** Creates or repairs the sets and tables that the iptables rules of this ring need. @throws LvsError */
+  /**
+   * Creates or repairs the sets and tables that the iptables rules of this ring need.
+   * @param inForce the rules that the kernel has now
+   * @throws LvsError
+   */
   ensureSets(ring: Ring, families: readonly IpFamily[], inForce: PacketRules | undefined): void {
     // Only missing ipsets are created, because the kernel allocates a whole ipset before it finds that the name exists.
-    const added = families.filter(
+    const newFamilies = families.filter(
       (family) => inForce?.ring === undefined || !hasTrait(inForce, 'routed', family),
     );
-    if (ring.record !== 'Nftables' && added.length > 0) this.#options.link.ringSets.create(added);
+    if (ring.record !== 'Nftables' && newFamilies.length > 0)
+      this.#options.hostNetwork.ringSets.create(newFamilies);
     // The iptables rules in force set a TTL that lasts for two laps of the old ring. In a much longer ring, a packet
     // would run out of TTL and its connection be reset. `isJoining` drops such packets until the new rules are in
     // force.
@@ -88,21 +93,21 @@ export class RingRecord {
 
   /** @throws LvsError */
   count(record: Ring['record'], states: readonly RingState[], families: readonly IpFamily[]): number {
-    const sets = this.#options.link[record === 'Nftables' ? 'ringTable' : 'ringSets'];
+    const sets = this.#options.hostNetwork[record === 'Nftables' ? 'ringTable' : 'ringSets'];
     return states
       .flatMap((state) => families.map((family) => sets.count(state, family)))
       .reduce((a, b) => a + b, 0);
   }
 
   remove(): void {
-    this.#options.link.ringSets.remove();
-    this.#options.link.ringTable.remove();
+    this.#options.hostNetwork.ringSets.remove();
+    this.#options.hostNetwork.ringTable.remove();
   }
 
   #keepTables(ring: Ring, families: readonly IpFamily[]): void {
     if (ring.record === 'Ipsets') return;
     for (const family of families)
-      if (this.#options.link.ringTable.keep(ring, family)) this.#needsCopyFromIpvs = true;
+      if (this.#options.hostNetwork.ringTable.keep(ring, family)) this.#needsCopyFromIpvs = true;
   }
 
   async #fillSets(rules: PacketRules, { idleSeconds }: Ring): Promise<void> {
@@ -118,17 +123,17 @@ export class RingRecord {
 
   /** @returns whether it has copied all connections */
   async #copyFromIpvs(rules: PacketRules, deadlineMs: number): Promise<boolean> {
-    const { link, clock } = this.#options;
+    const { hostNetwork, clock } = this.#options;
     const entries: RingEntry[] = [];
-    // This file shows which connections came by sync. They belong to another director, and `readConnectionTable` leaves
-    // them out.
+    // `ip_vs_conn_sync` shows which connections came by sync. They belong to another director, and
+    // `readConnectionTable` leaves them out.
     for await (const batch of readConnectionTable('/proc/net/ip_vs_conn_sync')) {
       entries.push(...batch.flatMap((entry) => asRingEntry(entry, rules) ?? []));
       while (entries.length >= entriesPerCommit)
-        if (!link.ringTable.add(entries.splice(0, entriesPerCommit))) return false;
+        if (!hostNetwork.ringTable.add(entries.splice(0, entriesPerCommit))) return false;
       if (clock.monotonicMs() > deadlineMs) return false;
     }
-    return link.ringTable.add(entries);
+    return hostNetwork.ringTable.add(entries);
   }
 }
 
@@ -141,6 +146,7 @@ function asRingEntry(entry: ConnectionTableEntry, rules: PacketRules): RingEntry
   return isRelayed ? { ...entry, state } : undefined;
 }
 
+/** Lists the IP families in which the rules have routed VIPs to relay. */
 export function listFamilies(rules: PacketRules): readonly IpFamily[] {
   return (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
 }

@@ -12,17 +12,17 @@ const maxProbes = 3;
  * own neighbour probes take seconds, during which that director's clients would be relayed to a dead host.
  */
 export class RollCall {
-  readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
+  readonly #hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #peers: Pick<Peers, 'listen' | 'send'> | undefined;
   #instancesHeld = Infinity;
   /** The roll call under way. `isOwn` is false if another director has asked for it. */
   #call: { readonly isOwn: boolean; probesSent: number } | undefined;
 
   constructor(
-    link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
+    hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>,
     peers: Pick<Peers, 'listen' | 'send'> | undefined,
   ) {
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
     this.#peers = peers;
     // The new master asks the backups for a roll call too. A backup does not see the takeover, but may be the one that
     // relays to the dead director.
@@ -41,7 +41,7 @@ export class RollCall {
     const call = this.#call;
     if (call === undefined) return 'Idle';
     const neighbours = listNeighbours();
-    const replied = this.#link.listProbeReplies(call.probesSent === 0 ? [] : neighbours);
+    const replied = this.#hostNetwork.listProbeReplies(call.probesSent === 0 ? [] : neighbours);
     const silent = neighbours.filter((neighbour) => !replied.has(neighbour));
     if (silent.length === 0 || call.probesSent === maxProbes) {
       this.#call = undefined;
@@ -49,7 +49,7 @@ export class RollCall {
     }
     if (call.isOwn && call.probesSent > 0) this.#peers?.send(Buffer.from(messageTags.rollCall, 'latin1'));
     call.probesSent++;
-    this.#link.probeForVips(silent);
+    this.#hostNetwork.probeForVips(silent);
     return 'Asking';
   }
 }

@@ -27,11 +27,11 @@ import {
 } from './relay-problems.ts';
 import { RingMembers, type RingMembersOptions } from './ring-members.ts';
 import { listFamilies, RingRecord } from './ring-record.ts';
-import type { RulesLink } from './sync-filter.ts';
+import type { PacketRulesAccess } from './sync-filter.ts';
 
 export interface RoutedRelayOptions extends RingMembersOptions {
   readonly configuration: Pick<FailoverConfiguration, 'relay'>;
-  readonly link: RingMembersOptions['link'] &
+  readonly hostNetwork: RingMembersOptions['hostNetwork'] &
     Pick<
       HostNetwork,
       | 'keepRingRoutes'
@@ -62,23 +62,24 @@ const joiningMs = 6000;
 /** How long the relay stays off after the kernel has rejected it. */
 const retryMs = 60_000;
 /**
- * After an upgrade, a director stays out of the ring until it has recorded its older connections. These are the longest
- * wait for that on a host without a firewall, and how often it counts them.
+ * After an upgrade, a director stays out of the ring until it has recorded its older connections. On a host without a
+ * firewall, it waits for `recordingSeconds` at most. It counts them every `recountMs`.
  */
 const recordingSeconds = 900;
 const recountMs = 10_000;
 
 /**
  * Keeps the ring in which directors relay packets of routed VIPs to the director that has their connection (see
- * `host-network/rules/ring-rules.ts`).
+ * `host-network/rules/ring-rules.ts`). Each director records its own connections in kernel sets (`RingRecord`), and
+ * passes the packets of all others to the next member.
  *
  * The ring's members are learnt at run time, so the director's plan knows nothing of them. This class adds the ring to
  * the iptables rules that are written, and removes it from those that are read. The ring of an earlier process stays
  * until `reconcile`.
  */
-export class RoutedRelay implements RulesLink {
+export class RoutedRelay implements PacketRulesAccess {
   readonly #options: RoutedRelayOptions;
-  readonly #iptables: RulesLink;
+  readonly #iptables: PacketRulesAccess;
   readonly #members: RingMembers;
   readonly #record: RingRecord;
   readonly #hasTunnel: boolean;
@@ -89,6 +90,7 @@ export class RoutedRelay implements RulesLink {
   #route: RingRoute | undefined;
   /** Whether other directors may still take this one for a member, although it relays no port. */
   #mustAnnounceLeaving = false;
+  /** Whether the ring has been set up, by this process or an earlier one. */
   #hasBegun = false;
   /** Until then, this director stays out of the ring to record its older connections; see `#begin`. */
   #outsideRingUntilMs = Number.NEGATIVE_INFINITY;
@@ -97,7 +99,7 @@ export class RoutedRelay implements RulesLink {
   #joinedAtMs = Number.NEGATIVE_INFINITY;
   #rejection: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
-  constructor(iptables: RulesLink, options: RoutedRelayOptions) {
+  constructor(iptables: PacketRulesAccess, options: RoutedRelayOptions) {
     this.#options = options;
     this.#iptables = iptables;
     this.#hasTunnel = options.configuration.relay === 'AcrossSubnets';
@@ -155,6 +157,7 @@ export class RoutedRelay implements RulesLink {
   ): LvsError | undefined {
     const last = this.#last;
     if (last === undefined) return undefined;
+    // The trait `routed` means that the rules have ports of routed VIPs to relay.
     if (!hasTrait(last.otherRules, 'routed')) return this.#end();
     if (this.#options.clock.monotonicMs() >= (this.#rejection?.untilMs ?? 0)) this.#rejection = undefined;
     if (this.#rejection !== undefined || facts.isDrainComplete || this.#isOutsideRing)
@@ -201,41 +204,42 @@ export class RoutedRelay implements RulesLink {
     if (!this.#hasTunnel && inOtherSubnets.length > 0) return suggestTunnel(inOtherSubnets);
     if (candidates.length === 0) return undefined;
     if (this.#isOutsideRing) return describeRelayNotReady();
-    return this.#route && findSysctlProblem(this.#route, facts.defaultDevices, this.#options.link);
+    return this.#route && findSysctlProblem(this.#route, facts.defaultDevices, this.#options.hostNetwork);
   }
 
   #updateRing(rules: PacketRules, vrrpInterface: VrrpInterface, facts: RelayFacts): undefined {
-    const { link, clock, syncDaemons } = this.#options;
+    const { hostNetwork, clock, syncDaemons } = this.#options;
     const families = listFamilies(rules);
     if (!this.#hasBegun) this.#begin(families, facts);
     else if (this.#isOutsideRing) this.#recount(families, facts);
-    const found = this.#members.refresh(this.#isOutsideRing ? [] : vrrpInterface.others, vrrpInterface);
+    const liveMembers = this.#members.refresh(this.#isOutsideRing ? [] : vrrpInterface.others, vrrpInterface);
     if (vrrpInterface.others.every((ip) => this.#members.isKnown(ip)))
       this.#joinedAtMs = Number.NEGATIVE_INFINITY;
-    const members = [...found].flatMap(([ip, hardwareAddress]) =>
+    const members = [...liveMembers].flatMap(([ip, hardwareAddress]) =>
       hardwareAddress !== undefined || this.#ring?.members.includes(ip) === true ? ip : [],
     );
-    const forwarding = link.sysctls.read(Object.values(forwardingPaths));
+    const forwarding = hostNetwork.sysctls.read(Object.values(forwardingPaths));
     // For a family that this host does not forward, it relays copies of the packets (TEE).
     const copies = families.filter((family) => forwarding.get(forwardingPaths[family]) === '0');
     const devices = [...new Set([vrrpInterface.device, ...facts.uplinks])].filter(
       (name) => name !== ringTunnel.device,
     );
-    const ip = nextDirector(members, vrrpInterface.ip);
-    const hardwareAddress = ip && found.get(ip);
+    const nextIp = nextDirector(members, vrrpInterface.ip);
+    const hardwareAddress = nextIp && liveMembers.get(nextIp);
     const route: RingRoute = {
       families,
       copies,
       devices,
       device: vrrpInterface.device,
       tunnelSource: this.#hasTunnel ? vrrpInterface.ip : undefined,
-      next: ip === undefined || hardwareAddress === undefined ? undefined : { ip, hardwareAddress },
+      next:
+        nextIp === undefined || hardwareAddress === undefined ? undefined : { ip: nextIp, hardwareAddress },
     };
     // The routes come before the rules, because marked packets need them as soon as the rules exist. A tunnel is the
     // exception: it is set up only after the rule that admits only directors to it.
     const canSetRoutes = !this.#hasTunnel || this.#last?.allRules.ring?.hasTunnel === true;
     if (canSetRoutes && !isEqualJson(route, this.#route)) {
-      link.keepRingRoutes(route);
+      hostNetwork.keepRingRoutes(route);
       this.#route = route;
     }
     const { tcp, tcpFin } = syncDaemons.getTimeouts();
@@ -258,10 +262,10 @@ export class RoutedRelay implements RulesLink {
    * members join, or past a firewall. So a director with such connections first forms a ring by itself to record them.
    */
   #begin(families: readonly IpFamily[], facts: RelayFacts): void {
-    const { link, clock, syncDaemons } = this.#options;
-    if (this.#record.chooseStorage() === 'Ipsets') link.ringSets.create(families);
+    const { hostNetwork, clock, syncDaemons } = this.#options;
+    if (this.#record.chooseStorage() === 'Ipsets') hostNetwork.ringSets.create(families);
     const { tcp } = syncDaemons.getTimeouts();
-    const seconds = link.listFirewalls().length > 0 ? tcp : Math.min(tcp, recordingSeconds);
+    const seconds = hostNetwork.listFirewalls().length > 0 ? tcp : Math.min(tcp, recordingSeconds);
     if (facts.countConnections() > 0 && this.#count(ringStates, families) === 0)
       this.#outsideRingUntilMs = clock.monotonicMs() + 1000 * seconds;
     else this.#joinedAtMs = clock.monotonicMs() + joiningMs;
@@ -299,14 +303,14 @@ export class RoutedRelay implements RulesLink {
 
   #removeRoutes(): void {
     this.#route = undefined;
-    this.#options.link.keepRingRoutes(undefined);
+    this.#options.hostNetwork.keepRingRoutes(undefined);
   }
 
   async #write(otherRules: PacketRules): Promise<void> {
-    const { link, syncDaemons } = this.#options;
+    const { hostNetwork, syncDaemons } = this.#options;
     if (this.#ring === undefined && hasTrait(otherRules, 'routed') && this.#last?.allRules.vips.length === 0)
       this.#ring = makeJoiningRing(
-        computeUplinks(link.observeLinks(), link.observeAddresses()),
+        computeUplinks(hostNetwork.observeLinks(), hostNetwork.observeAddresses()),
         syncDaemons.getTimeouts(),
         this.#record.chooseStorage(),
       );

@@ -1,9 +1,10 @@
 /**
- * Replicates SNAT state, which the IPVS sync daemon does not know. Each director gets the exact source port of each
- * connection. Deriving it from the client's port would need no messages, but two clients with the same port could then
- * end up in each other's connection after a failover.
+ * Replicates SNAT state to the other directors, because the IPVS sync daemon does not know it. That state is in
+ * conntrack entries, and their copies on another director are called replicas. Each director gets the exact source port
+ * of each connection. Deriving it from the client's port would need no messages, but two clients with the same port
+ * could then end up in each other's connection after a failover.
  *
- * The table is polled, because events would cost time for every connection, and most end within a second.
+ * The conntrack table is polled, because events would cost time for every connection, and most end within a second.
  *
  * conntrackd could copy the entries too, but would be another daemon.
  */
@@ -19,8 +20,8 @@ import { readConntrack } from '#runtime';
 const minReadIntervalMs = 800;
 /**
  * The pause after a read, for each entry that the kernel listed and for each that it had to search. A large table is
- * thus read less often, and takes a fifth of a core at most. The read is not timed instead, because that time would
- * include all other work of the process.
+ * thus read less often, and takes a fifth of a core at most. The pause is not derived from the duration of the read,
+ * because that would include all other work of the process.
  */
 const pauseMsPerEntry = { listed: 0.05, searched: 0.002 };
 /**
@@ -28,7 +29,9 @@ const pauseMsPerEntry = { listed: 0.05, searched: 0.002 };
  * replicas on the other directors, and makes up for lost datagrams.
  */
 const partCount = 30;
-/** If reads are further apart than this, each sends several parts, so that no replica expires before it is renewed. */
+/**
+ * Each read sends one part for each such interval since the last read, so that no replica expires before it is renewed.
+ */
 const partMs = 10_000;
 /** Entries are handed on in batches of at least this size, which fill their datagrams. */
 const batchEntries = 256;

@@ -1,7 +1,7 @@
 import { LvsError, type IpAddress } from '#base';
 import type { ProcConnections } from '#ipvs';
 import { messageTags, type Peers } from '#peers';
-import type { SharedGroup } from '../keepalived/address-groups.ts';
+import type { VrrpGroup } from '../keepalived/address-groups.ts';
 
 /** Counts the kernel's connections to each list of VIPs. */
 export type CountConnections = (lists: readonly (readonly IpAddress[])[]) => readonly ProcConnections[];
@@ -45,7 +45,7 @@ export class SyncComparison {
    * VRIDs
    */
   check(
-    groups: readonly SharedGroup[],
+    groups: readonly VrrpGroup[],
     neighbours: readonly IpAddress[],
     count: CountConnections,
     nowMs: number,
@@ -56,8 +56,8 @@ export class SyncComparison {
       this.#compare(groups, count);
     }
     const behind = groups.find(
-      ({ virtualRouterId, isOwner }) =>
-        !isOwner && (this.#roundsBehind.get(virtualRouterId) ?? 0) >= roundsUntilProblem,
+      ({ virtualRouterId, isMaster }) =>
+        !isMaster && (this.#roundsBehind.get(virtualRouterId) ?? 0) >= roundsUntilProblem,
     );
     const master = behind && this.#reports.get(behind.virtualRouterId)?.master;
     if (master === undefined) return undefined;
@@ -70,24 +70,24 @@ export class SyncComparison {
     );
   }
 
-  #compare(all: readonly SharedGroup[], count: CountConnections): void {
+  #compare(allGroups: readonly VrrpGroup[], count: CountConnections): void {
     this.#round++;
     // The rounds of two directors are not aligned, so a report stays valid for two rounds.
     for (const [id, { round }] of this.#reports) if (this.#round - round > 2) this.#reports.delete(id);
-    const groups = all.filter(
-      ({ virtualRouterId, isOwner }) => isOwner || this.#reports.has(virtualRouterId),
+    const groups = allGroups.filter(
+      ({ virtualRouterId, isMaster }) => isMaster || this.#reports.has(virtualRouterId),
     );
     const counts = groups.length === 0 ? [] : count(groups.map(({ vips }) => vips));
     const entries: Buffer[] = [];
-    const lacking = new Map<number, number>();
-    for (const [index, { virtualRouterId: id, isOwner }] of groups.entries()) {
+    const roundsBehind = new Map<number, number>();
+    for (const [index, { virtualRouterId: id, isMaster }] of groups.entries()) {
       const { active = 0, inactive = 0 } = counts[index] ?? {};
-      if (isOwner && active > 0) entries.push(encodeEntry(id, active));
+      if (isMaster && active > 0) entries.push(encodeEntry(id, active));
       // Inactive connections count too, because short ones have ended by the time that a backup learns them.
-      if (!isOwner && 2 * (active + inactive) < (this.#reports.get(id)?.open ?? 0))
-        lacking.set(id, (this.#roundsBehind.get(id) ?? 0) + 1);
+      if (!isMaster && 2 * (active + inactive) < (this.#reports.get(id)?.open ?? 0))
+        roundsBehind.set(id, (this.#roundsBehind.get(id) ?? 0) + 1);
     }
-    this.#roundsBehind = lacking;
+    this.#roundsBehind = roundsBehind;
     if (entries.length > 0) this.#peers?.send(Buffer.concat([magic, ...entries]));
   }
 

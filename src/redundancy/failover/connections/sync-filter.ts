@@ -7,24 +7,27 @@ import {
   type PacketRules,
 } from '#host-network';
 
-export type RulesLink = Pick<HostNetwork, 'writePacketRules' | 'observePacketRules'>;
+export type PacketRulesAccess = Pick<HostNetwork, 'writePacketRules' | 'observePacketRules'>;
 
 /**
  * Adds iptables rules that let only directors reach the kernel's sync daemon, which accepts any sender. Their addresses
  * are learnt at run time, so these rules are removed from what the director reads and compares with its plan. The rules
  * of an earlier process stay until `keep` is called.
  */
-export class SyncFilter implements RulesLink {
-  readonly #link: RulesLink;
+export class SyncFilter implements PacketRulesAccess {
+  readonly #iptables: PacketRulesAccess;
   readonly #writes = new WriteQueue();
+  /**
+   * The addresses that may send to the sync daemon. Undefined until they are read or set; without `ips`, all may send.
+   */
   #sources: { readonly ips: readonly IpAddress[] | undefined } | undefined;
   /** The rules as last read or written, with and without the filter. Undefined if they are unknown or not managed. */
   #last: { readonly allRules: PacketRules; readonly otherRules: PacketRules } | undefined;
   /** Whether `#last.allRules` is known to have the filter that `#sources` needs. */
   #isCurrent = false;
 
-  constructor(link: RulesLink) {
-    this.#link = link;
+  constructor(iptables: PacketRulesAccess) {
+    this.#iptables = iptables;
   }
 
   /**
@@ -32,7 +35,7 @@ export class SyncFilter implements RulesLink {
    * changes.
    */
   observePacketRules(options?: { readonly isFull: boolean }): PacketRules | undefined {
-    const allRules = this.#link.observePacketRules(options);
+    const allRules = this.#iptables.observePacketRules(options);
     if (allRules === this.#last?.allRules) return this.#last?.otherRules;
     this.#isCurrent = false;
     if (allRules === undefined) return (this.#last = undefined);
@@ -51,7 +54,7 @@ export class SyncFilter implements RulesLink {
 
   async #write(otherRules: PacketRules): Promise<void> {
     const allRules = this.#addFilter(otherRules);
-    await this.#link.writePacketRules(allRules);
+    await this.#iptables.writePacketRules(allRules);
     this.#last = { allRules, otherRules };
     // The sources may have changed meanwhile.
     this.#isCurrent = false;

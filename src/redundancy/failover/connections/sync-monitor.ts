@@ -2,7 +2,10 @@ import { LvsError } from '#base';
 import { syncGroup } from '#host-network';
 import { silentBeats } from '#peers';
 
-/** A backup reports a problem after this many beats without a datagram from a master. A beat is `beatMs`, 2 s. */
+/**
+ * A backup reports a problem after this many beats without a datagram from a master. A beat is the interval of the
+ * directors' heartbeats, 2 s.
+ */
 const beatsUntilProblem = 10;
 /**
  * The beats after a director has appeared in which the connection table is sent. The second copy makes up for lost
@@ -25,9 +28,7 @@ export class SyncMonitor {
   /** The beat in which each port was last heard, or in which there was no master to hear. */
   readonly #heard = { kernelPort: 0, directorPort: 0 };
 
-  /**
-   * Whether the kernel's port has not been heard for a while, so that the session should listen on it for a datagram.
-   */
+  /** Whether the kernel's port has not been heard for a while. The caller should then listen on it for one datagram. */
   get needsSample(): boolean {
     return this.#beat - this.#heard.kernelPort >= silentBeats;
   }
@@ -63,8 +64,8 @@ export class SyncMonitor {
   }
 
   /**
-   * @param needsDirectorPort false if only the resending of idle connections depends on the directors' port. Silence
-   * there is then no problem, because a master of version 0.1.0 does not use it
+   * @param needsDirectorPort whether SNAT state is synchronized. If not, only the resending of idle connections uses
+   * the directors' port. Silence there is then no problem, because a master of version 0.1.0 does not use it
    */
   findProblem(device: string, needsDirectorPort: boolean): LvsError | undefined {
     const names = needsDirectorPort ? (['kernelPort', 'directorPort'] as const) : (['kernelPort'] as const);

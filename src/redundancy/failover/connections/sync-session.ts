@@ -40,11 +40,11 @@ const connectionsPerDatagram = 16;
  */
 const flushMs = 3000;
 /**
- * The limits for sending half-open connections to a new master. It withholds its resets for about that time. The count
+ * The limits for sending half-open connections to a new master, which withholds its resets for about `ms`. The `count`
  * keeps a SYN flood from being copied.
  */
 const handshakeLimits = { ms: 10_000, count: 10_000 };
-/** The time limit for listing inherited connections, for which Linux 6.1 needs quadratic time. */
+/** The time limit for listing the connections of VIPs that have moved here. Linux 6.1 needs quadratic time for that. */
 const maxScanMs = 10_000;
 
 export interface SyncSessionOptions {
@@ -52,6 +52,7 @@ export interface SyncSessionOptions {
   /** An IPv4 address of `device`. */
   readonly ownIp: IpAddress;
   readonly syncId: number;
+  /** The directors of this subnet, which share the multicast group. */
   readonly members: Members;
   readonly peers: Pick<Peers, 'joinGroup' | 'listen' | 'listSyncSources'>;
   /** Undefined unless SNAT state is synchronized. */
@@ -65,7 +66,7 @@ export interface SyncSessionOptions {
 
 /** What this director does at the moment. */
 export interface SyncRole {
-  /** The shared VIPs that it holds. */
+  /** The shared VIPs (those that VRRP moves) that it holds. */
   readonly held: ReadonlySet<IpAddress>;
   /** Whether another director holds some of the shared VIPs. */
   readonly isVrrpBackup: boolean;
@@ -81,7 +82,7 @@ export class SyncSession {
   /** Listens on the kernel's port until one datagram arrives, because that port may carry thousands per second. */
   #sampler: SyncSocket | undefined;
   #role: SyncRole = { held: new Set(), isVrrpBackup: false, rules: undefined };
-  #beatMs = Number.NEGATIVE_INFINITY;
+  #lastBeatMs = Number.NEGATIVE_INFINITY;
   #isResending = false;
   #releasedMs = Number.NEGATIVE_INFINITY;
   /**
@@ -124,10 +125,11 @@ export class SyncSession {
       void this.#listInherited();
     if (this.#areHandshakesDue && role.isVrrpBackup && role.rules !== undefined && !this.#isSendingHandshakes)
       void this.#sendHandshakes(role.rules, this.#options.readIdleSeconds());
-    if (clock.monotonicMs() - this.#beatMs >= 0.9 * beatMs) {
-      this.#beatMs = clock.monotonicMs();
+    if (clock.monotonicMs() - this.#lastBeatMs >= 0.9 * beatMs) {
+      this.#lastBeatMs = clock.monotonicMs();
       this.#beat();
     }
+    // `sourceVips` are the VIPs whose SNAT state is synchronized.
     if (role.rules !== undefined && hasTrait(role.rules, 'sourceVips'))
       void sourceNat?.collect(role.held, ({ newlyEstablished, others }) => {
         // IPVS must know a connection before conntrack does, or the host would reset it instead of relaying it.
@@ -217,9 +219,9 @@ export class SyncSession {
   #replicate(entries: readonly SourceNatEntry[]): void {
     const { sourceNat, readIdleSeconds } = this.#options;
     const { held, rules } = this.#role;
-    const served = entries.filter(({ vip }) => rulesOfVip(rules, vip).sourceVips.length > 0);
+    const synchronizedEntries = entries.filter(({ vip }) => rulesOfVip(rules, vip).sourceVips.length > 0);
     try {
-      sourceNat?.replicate(served, held, readIdleSeconds());
+      sourceNat?.replicate(synchronizedEntries, held, readIdleSeconds());
       this.#replicaProblem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;
@@ -231,7 +233,7 @@ export class SyncSession {
     if (this.#isResending) return;
     this.#isResending = true;
     const connections: OpenConnection[] = [];
-    const isRelayed = findRelayed(this.#role.rules);
+    const isRelayed = createRelayedTest(this.#role.rules);
     await this.#tableReader.read((connection) => {
       if (this.#role.held.has(connection.vip) && !isRelayed(connection)) connections.push(connection);
       if (connections.length === connectionsPerDatagram) this.#sendConnections(connections.splice(0));
@@ -251,8 +253,8 @@ export class SyncSession {
   async #sendHandshakes(rules: PacketRules, timeoutSeconds: number): Promise<void> {
     this.#areHandshakesDue = false;
     const isSynchronized = (span: PortSpan): boolean => {
-      const ofVip = rulesOfVip(rules, span.vip);
-      const isRelayed = subtractSpans([span], [...relayedPorts(ofVip), ...ofVip.routed]).length === 0;
+      const vipRules = rulesOfVip(rules, span.vip);
+      const isRelayed = subtractSpans([span], [...relayedPorts(vipRules), ...vipRules.routed]).length === 0;
       return span.protocol === 'TCP' && !isRelayed && !this.#role.held.has(span.vip);
     };
     if (!rules.claims.some(isSynchronized)) return;
@@ -261,11 +263,11 @@ export class SyncSession {
     const endMs = clock.monotonicMs() + handshakeLimits.ms;
     let count = 0;
     await this.#tableReader.scan((entry) => {
-      const found = asOpenConnection(entry, 'SYN_RECV');
-      if (found !== undefined && isSynchronized({ ...found, endPort: found.port })) {
+      const connection = asOpenConnection(entry, 'SYN_RECV');
+      if (connection !== undefined && isSynchronized({ ...connection, endPort: connection.port })) {
         // It gets the timeout of an established connection. The new master may have established it meanwhile, and must
         // not forget it early.
-        this.#sendConnections([{ ...found, timeoutSeconds }]);
+        this.#sendConnections([{ ...connection, timeoutSeconds }]);
         count++;
       }
       return this.#socket.isOpen && count < handshakeLimits.count && clock.monotonicMs() < endMs;
@@ -307,10 +309,11 @@ export class SyncSession {
 }
 
 /**
- * Returns a test for SNAT connections that only the director that accepted them can serve. A stale copy would reopen
- * such a connection there, and its drain would wait for it.
+ * Returns a test for the SNAT connections that only the director that accepted them can serve, because their SNAT state
+ * is not synchronized (`sourceVips`). Other directors relay their packets to it. A stale copy would reopen such a
+ * connection there, and its drain would wait for it.
  */
-function findRelayed(rules: PacketRules | undefined): (connection: OpenConnection) => boolean {
+function createRelayedTest(rules: PacketRules | undefined): (connection: OpenConnection) => boolean {
   const spans = rules === undefined ? [] : relayedPorts(rules);
   const spansByVip = Map.groupBy(spans, ({ vip }) => vip);
   for (const vip of rules?.sourceVips ?? []) spansByVip.delete(vip);

@@ -13,9 +13,9 @@ import {
   type VrrpRelayPath,
   type VipBinding,
 } from '#host-network';
-import type { RulesLink } from './sync-filter.ts';
+import type { PacketRulesAccess } from './sync-filter.ts';
 
-type VrrpRelayLink = Pick<
+type RelayNetwork = Pick<
   HostNetwork,
   'listProbeReplies' | 'keepVrrpRelayRoutes' | 'observeVrrpRelay' | 'probeNeighbours'
 >;
@@ -27,7 +27,7 @@ type VrrpRelayLink = Pick<
 export interface VrrpRing {
   /** The other directors. */
   readonly neighbours: readonly VipBinding[];
-  readonly own: IpAddress;
+  readonly ownIp: IpAddress;
   /** The interfaces of the shared VIPs. */
   readonly devices: readonly string[];
 }
@@ -48,8 +48,8 @@ export class VrrpRelay {
    * next `reconcile` writes them into the rules.
    */
   pendingVips: readonly IpAddress[] = [];
-  readonly #link: VrrpRelayLink;
-  readonly #iptables: RulesLink;
+  readonly #hostNetwork: RelayNetwork;
+  readonly #iptables: PacketRulesAccess;
   readonly #writes = new WriteQueue();
   /** The MAC address of each other director. One that is temporarily down keeps its place in the rules. */
   readonly #hardwareAddresses = new Map<IpAddress, string>();
@@ -70,8 +70,8 @@ export class VrrpRelay {
   /** Why the kernel rejected the relay rules. */
   #rejection: LvsError | undefined;
 
-  constructor(link: VrrpRelayLink, iptables: RulesLink) {
-    this.#link = link;
+  constructor(hostNetwork: RelayNetwork, iptables: PacketRulesAccess) {
+    this.#hostNetwork = hostNetwork;
     this.#iptables = iptables;
   }
 
@@ -99,7 +99,8 @@ export class VrrpRelay {
     const rulesWithRelay = this.#iptables.observePacketRules(options);
     this.#rulesWithRelay = rulesWithRelay;
     // Adopt the peers that an earlier director process wrote into the rules, also if those need a repair.
-    this.#relayPath ??= rulesWithRelay === undefined ? this.#link.observeVrrpRelay() : rulesWithRelay.passing;
+    this.#relayPath ??=
+      rulesWithRelay === undefined ? this.#hostNetwork.observeVrrpRelay() : rulesWithRelay.passing;
     if (rulesWithRelay === undefined) return undefined;
     this.#rules = this.#withoutVrrpRelay(rulesWithRelay);
     return this.#rules;
@@ -144,15 +145,15 @@ export class VrrpRelay {
    * @param hasRoleChanged whether this director has gained or lost VIPs
    * @throws LvsError
    */
-  reconcile({ neighbours, own, devices }: VrrpRing, hasRoleChanged: boolean, nowMs: number): void {
+  reconcile({ neighbours, ownIp, devices }: VrrpRing, hasRoleChanged: boolean, nowMs: number): void {
     if (this.#rules === undefined || this.#rejection !== undefined) return;
     const hasReplyTimePassed = nowMs - this.#probedMs >= replyTimeoutMs;
     const isFirstResult = hasReplyTimePassed && !this.#hasProbeResult && Number.isFinite(this.#probedMs);
     this.#hasProbeResult ||= isFirstResult;
-    const hasChanged = hasReplyTimePassed && (this.#readReplies(neighbours, own, devices) || isFirstResult);
+    const hasChanged = hasReplyTimePassed && (this.#readReplies(neighbours, ownIp, devices) || isFirstResult);
     if (hasReplyTimePassed || hasRoleChanged) {
       this.#probedMs = nowMs;
-      this.#link.probeNeighbours(neighbours);
+      this.#hostNetwork.probeNeighbours(neighbours);
     }
     if (hasChanged || nowMs - this.#routesCheckedMs >= routeCheckMs) {
       this.#routesCheckedMs = nowMs;
@@ -162,16 +163,16 @@ export class VrrpRelay {
   }
 
   /**
-   * Takes the directors that have not replied in a `RollCall`, the quick probe after a takeover, out of the ring. @throws
-   * LvsError
+   * Takes the directors that have not replied in a `RollCall`, the quick probe after a takeover, out of the ring.
+   * @throws LvsError
    */
-  followRollCall(state: 'Asking' | 'Ended', { neighbours, own, devices }: VrrpRing, nowMs: number): void {
+  followRollCall(state: 'Asking' | 'Ended', { neighbours, ownIp, devices }: VrrpRing, nowMs: number): void {
     // The neighbour table is incomplete during a roll call, so `reconcile` must not read it.
     this.#probedMs = nowMs;
     this.#hasLostDirector = false;
     if (state === 'Asking' || this.#rules === undefined) return;
     const before = this.#replyingCount;
-    this.#readReplies(neighbours, own, devices);
+    this.#readReplies(neighbours, ownIp, devices);
     this.#hasProbeResult = true;
     this.#hasLostDirector = this.#replyingCount < Math.max(1, before);
     this.#keepRoutes(this.#withVrrpRelay(this.#rules));
@@ -195,25 +196,29 @@ export class VrrpRelay {
     if (this.#relayPath === undefined || this.#writes.isBusy) return;
     this.#relayPath = undefined;
     this.#keepRules();
-    this.#link.keepVrrpRelayRoutes(undefined);
+    this.#hostNetwork.keepVrrpRelayRoutes(undefined);
   }
 
   /**
    * Reads from the neighbour table which directors have replied, and chooses the next one in the ring.
    * @returns whether the relay's rules or routes have to change
    */
-  #readReplies(neighbours: readonly VipBinding[], own: IpAddress, devices: readonly string[]): boolean {
+  #readReplies(neighbours: readonly VipBinding[], ownIp: IpAddress, devices: readonly string[]): boolean {
     const replies = new Map(
-      [...this.#link.listProbeReplies(neighbours)].map(([{ vip }, from]) => [vip, from]),
+      [...this.#hostNetwork.listProbeReplies(neighbours)].map(([{ vip }, hardwareAddress]) => [
+        vip,
+        hardwareAddress,
+      ]),
     );
     for (const [ip, hardwareAddress] of replies) this.#hardwareAddresses.set(ip, hardwareAddress);
     this.#replyingCount = replies.size;
-    const next = nextDirector([...replies.keys()], own);
-    const nextAddress = next && replies.get(next);
-    const known = neighbours.flatMap(({ vip }) => this.#hardwareAddresses.get(vip) ?? []);
+    const nextIp = nextDirector([...replies.keys()], ownIp);
+    const nextAddress = nextIp && replies.get(nextIp);
+    const knownAddresses = neighbours.flatMap(({ vip }) => this.#hardwareAddresses.get(vip) ?? []);
     // Until every director has replied once, those known to an earlier process are kept.
-    const earlier = known.length < neighbours.length ? (this.#relayPath?.directors ?? []) : [];
-    const directors = [...new Set([...known, ...earlier])].toSorted();
+    const earlierAddresses =
+      knownAddresses.length < neighbours.length ? (this.#relayPath?.directors ?? []) : [];
+    const directors = [...new Set([...knownAddresses, ...earlierAddresses])].toSorted();
     const device = neighbours[0]?.device;
     const clientDevices = devices.filter((name) => name !== device).toSorted();
     const relayPath =
@@ -228,7 +233,7 @@ export class VrrpRelay {
   #keepRoutes(rulesWithRelay: PacketRules): void {
     // `passing` is undefined if no service has connections to relay.
     const { passing } = normalizePacketRules(rulesWithRelay);
-    this.#link.keepVrrpRelayRoutes(
+    this.#hostNetwork.keepVrrpRelayRoutes(
       passing && {
         device: passing.device,
         clientDevices: passing.clientDevices ?? [],
@@ -236,6 +241,8 @@ export class VrrpRelay {
         // An earlier process may have found the next director, and connections depend on it.
         ...(this.#hasProbeResult ? {} : { keepsNext: true }),
         ...(this.#rulesWithRelay?.hasLegacyMarks === true ? { hasLegacyMarks: true } : {}),
+        // `servedHere` lists the SNAT ports for which this host is a real server too. The rules mark the host's own
+        // packets for them, and `hasOwnClients` adds the routes for that mark.
         ...(hasTrait(rulesWithRelay, 'servedHere') ? { hasOwnClients: true } : {}),
       },
     );
@@ -260,8 +267,8 @@ export class VrrpRelay {
   /** Strips the relay rules. Equal input yields the same object, because the director detects changes by identity. */
   #withoutVrrpRelay(rulesWithRelay: PacketRules): PacketRules {
     if (rulesWithRelay.passing === undefined) return rulesWithRelay;
-    const known = this.#strippedRules.get(rulesWithRelay);
-    if (known !== undefined) return known;
+    const cached = this.#strippedRules.get(rulesWithRelay);
+    if (cached !== undefined) return cached;
     const rules = withHostWide(rulesWithRelay, { passing: undefined });
     this.#strippedRules.set(rulesWithRelay, rules);
     return rules;
@@ -269,7 +276,7 @@ export class VrrpRelay {
 }
 
 /** Returns the next director in the ring. All directors use the same order, in which the first follows the last. */
-export function nextDirector(others: readonly IpAddress[], own: IpAddress): IpAddress | undefined {
+export function nextDirector(others: readonly IpAddress[], ownIp: IpAddress): IpAddress | undefined {
   const sorted = others.toSorted(compareIpAddresses);
-  return sorted.find((ip) => compareIpAddresses(ip, own) > 0) ?? sorted[0];
+  return sorted.find((ip) => compareIpAddresses(ip, ownIp) > 0) ?? sorted[0];
 }

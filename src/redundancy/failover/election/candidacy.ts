@@ -28,7 +28,7 @@ export interface CandidacyFacts {
   readonly isDrained: boolean;
   /** Whether the director renews the heartbeat file, which tells keepalived that it can serve. */
   readonly hasHeartbeat: boolean;
-  /** The interfaces with shared VIPs that have no link. The VRRP interface is not listed. */
+  /** The interfaces with shared VIPs (those that VRRP moves) that have no link. The VRRP interface is not listed. */
   readonly deadLinks: readonly string[];
   /** Whether packets of clients have arrived in the last few seconds. */
   readonly hasClients: boolean;
@@ -36,12 +36,14 @@ export interface CandidacyFacts {
   readonly hasContact: boolean;
   /** Whether it is known that no other director replies. */
   readonly isAlone: boolean;
-  /** Whose node is cordoned, this director's or only another's. A cordon lowers the priority. @default neither */
+  /**
+   * Whose node is cordoned, this director's or only another's. A cordon lowers the priority. Undefined if no node is.
+   */
   readonly cordon?: 'Own' | 'Other' | undefined;
   readonly services: readonly ServiceAvailability[];
   /**
-   * The user's tracked scripts that fail. A script with a `vip` affects only the VRRP instance of that VIP. @default
-   * none
+   * The user's tracked scripts that fail. A script with a `vip` affects only the VRRP instance of that VIP.
+   * @default none
    */
   readonly failingScripts?: readonly Pick<TrackedScriptSpec, 'vip' | 'weight'>[] | undefined;
 }
@@ -51,7 +53,7 @@ export interface InstanceScope {
   /** Whether the services of this VIP count in the instance. */
   readonly covers: (vip: IpAddress) => boolean;
   /** The interfaces whose links keepalived tracks, each with the VIPs that are on it. */
-  readonly links: ReadonlyMap<string, Pick<ReadonlySet<IpAddress>, 'has'>>;
+  readonly vipsByLink: ReadonlyMap<string, Pick<ReadonlySet<IpAddress>, 'has'>>;
 }
 
 export type InstanceHealth = Fitness & Pick<DirectorState, 'hasHeartbeat' | 'links' | 'deadLinks'>;
@@ -107,10 +109,10 @@ export class Candidacy {
     if (facts.hasContact) this.#contactSinceMs ??= nowMs;
     const isAble = facts.canServe && this.hasContact && !facts.isAlone;
     this.#canServeSinceMs = isAble ? (this.#canServeSinceMs ?? nowMs) : undefined;
-    const lost = facts.services.filter(({ isLost }) => isLost);
-    this.#lostServices.observe(lost, nowMs);
+    const lostServices = facts.services.filter(({ isLost }) => isLost);
+    this.#lostServices.observe(lostServices, nowMs);
     this.#servicesWithoutServer.observe(
-      lost.filter(({ hasServerInUse }) => !hasServerInUse),
+      lostServices.filter(({ hasServerInUse }) => !hasServerInUse),
       nowMs,
     );
     this.#deadLinks.observe(
@@ -121,7 +123,7 @@ export class Candidacy {
   }
 
   /** Returns the health of this director in one VRRP instance. */
-  assess(isMaster: boolean, { covers, links }: InstanceScope): InstanceHealth {
+  assess(isMaster: boolean, { covers, vipsByLink }: InstanceScope): InstanceHealth {
     const {
       services: allServices = [],
       isDrained = false,
@@ -132,13 +134,14 @@ export class Candidacy {
     const isLost = ({ name }: ServiceAvailability): boolean => this.#lostServices.has(name, timing);
     const isServed = (service: ServiceAvailability): boolean => !isLost(service) || service.hasFallback;
     const services = allServices.filter(({ vips }) => vips.some(covers));
-    const vipsOfDeadLinks = [...links].flatMap(([name, ips]) =>
+    const vipsOfDeadLinks = [...vipsByLink].flatMap(([name, ips]) =>
       this.#deadLinks.has(name, timing) ? [ips] : [],
     );
     const reachableServices = services.filter(({ vips }) =>
       vips.some((vip) => covers(vip) && !vipsOfDeadLinks.some((ips) => ips.has(vip))),
     );
-    // A lost service may still have clients on servers that pass no check; see `Fitness.serves`.
+    // An isolated director keeps sending clients to servers that pass no check. Whether it serves them is
+    // `Unconfirmed`.
     const isUnconfirmed = reachableServices.some(
       ({ name }) => !this.#servicesWithoutServer.has(name, timing),
     );
@@ -163,14 +166,16 @@ export class Candidacy {
       canServe,
       failingScripts: failingScripts.filter(({ vip }) => vip === undefined || covers(vip)).length,
       hasHeartbeat: !this.#heartbeatFaults.has(missingHeartbeat.name, penaltyTiming),
-      links: links.size,
-      deadLinks: [...links.keys()].filter((name) => this.#deadLinks.has(name, penaltyTiming)).toSorted(),
+      links: vipsByLink.size,
+      deadLinks: [...vipsByLink.keys()].filter((name) => this.#deadLinks.has(name, penaltyTiming)).toSorted(),
     };
   }
 
   /**
-   * Returns the role that adds a few points to the priority, so that the VIPs stay on the master among equally healthy
-   * directors. `Busy` is a master with clients, and `Newcomer` is a backup that may not know the open connections yet.
+   * Returns the director's role, which adds a few points to its priority, so that the VIPs stay on the master among
+   * equally healthy directors. `Busy` is a master with clients, and `Newcomer` is a backup that may not know the open
+   * connections yet.
+   * @param isPreferred whether a pool or a configured priority prefers this director as the master
    */
   findStanding(isMaster: boolean, isPreferred = false): Standing {
     const { cordon, hasClients = false } = this.#facts ?? {};

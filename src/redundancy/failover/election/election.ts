@@ -10,7 +10,7 @@ import {
 } from '#base';
 import type { HostNetwork, VipBinding } from '#host-network';
 import { ReportExchange, type Peers } from '#peers';
-import { isInPool, type SharedGroup } from '../keepalived/address-groups.ts';
+import { isInPool, type VrrpGroup } from '../keepalived/address-groups.ts';
 import { Candidacy, type InstanceHealth, type CandidacyFacts, type InstanceScope } from './candidacy.ts';
 import { NetworkPreference, type DistantPeer, type Candidate } from './network-preference.ts';
 import { PriorityExchange, type PriorityReport } from './priority-exchange.ts';
@@ -35,7 +35,7 @@ export interface ElectionFacts extends Omit<
 > {
   /** Why this director cannot serve. A drain is not among these reasons. */
   readonly unfitReason?: UnfitReason | undefined;
-  /** Whether the kernel knows open connections to shared VIPs. */
+  /** Whether the kernel knows open connections to shared VIPs, which are the VIPs that VRRP moves. */
   readonly hasConnections: boolean;
   /** Whether an interface is up and has a carrier. */
   readonly hasLink: (device: string) => boolean;
@@ -60,12 +60,12 @@ export interface ElectionState {
   /**
    * The addresses that another director holds although its VRRP adverts do not arrive. This director leaves them alone.
    */
-  readonly heldUnheard: readonly IpAddress[];
+  readonly heldWithoutAdverts: readonly IpAddress[];
   /**
-   * The VIPs that this director may get although it has no address in their subnet, while another director has one. @default
-   * none
+   * The VIPs that this director may get although it has no address in their subnet, while another director has one.
+   * @default none
    */
-  readonly distant?: readonly IpAddress[];
+  readonly vipsOutsideSubnets?: readonly IpAddress[];
   /** The other directors that may get VIPs although they lack the subnet, which this director has. @default none */
   readonly distantPeers?: readonly DistantPeer[];
 }
@@ -77,8 +77,9 @@ interface InstanceState extends InstanceAddresses, Candidate {
   /** Why this director must not win the instance, if so. */
   readonly exclusion: DirectorState['exclusion'];
   /**
-   * Set if the user has configured a priority. Directors compare those in a second VRRP instance without VIPs. This is
-   * the priority there, and the weight that keepalived adds for scripts.
+   * Set if the user has configured a priority. Directors compare configured priorities in a second VRRP instance
+   * without VIPs. This holds the director's priority in that instance, and the weight that keepalived adds there for
+   * scripts.
    */
   readonly priorityReport: (PriorityReport & { readonly weight: number }) | undefined;
 }
@@ -102,7 +103,7 @@ const toIpSet = (addresses: readonly AddressOnDevice[]) => new Set(addresses.map
 function groupByLink(
   addresses: readonly AddressOnDevice[],
   { vrrpDevice }: { readonly vrrpDevice: string | undefined },
-): InstanceScope['links'] {
+): InstanceScope['vipsByLink'] {
   const tracked = addresses.filter(({ device }) => device !== vrrpDevice);
   return new Map(
     [...Map.groupBy(tracked, ({ device }) => device)].map(([name, onDevice]) => [name, toIpSet(onDevice)]),
@@ -116,11 +117,11 @@ function groupByLink(
 export class Election {
   readonly #router: VrrpRouter;
   readonly #vips: SharedVips;
-  readonly #link: HostNetwork;
+  readonly #hostNetwork: HostNetwork;
   readonly #clock: Clock;
   readonly #candidacy: Candidacy;
   readonly #priorities: PriorityExchange;
-  readonly #networks: NetworkPreference;
+  readonly #networkPreference: NetworkPreference;
   readonly #caches = new Caches();
   #listeningSinceMs: number | undefined;
   #undecidedSinceMs: number | undefined;
@@ -128,8 +129,8 @@ export class Election {
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
   #lastPeerCheck: { readonly isAlone: boolean; readonly checkedMs: number };
-  /** The VRRP instances at the last `observeGroups`. */
-  groups: readonly SharedGroup[] = [];
+  /** The VRRP instances at the last `observeGroups`, each with its VIPs and whether this director is its master. */
+  groups: readonly VrrpGroup[] = [];
   /**
    * Why this director has its priority, such as "drained", as of the last `writeWeights`. With several instances, it is
    * the reason for the lowest priority.
@@ -139,28 +140,28 @@ export class Election {
   constructor(
     router: VrrpRouter,
     vips: SharedVips,
-    { configuration, link, clock, peers }: RouterOptions & { readonly peers?: Peers | undefined },
+    { configuration, hostNetwork, clock, peers }: RouterOptions & { readonly peers?: Peers | undefined },
   ) {
     this.#priorities = new PriorityExchange(peers);
-    this.#networks = new NetworkPreference(peers && new ReportExchange(peers, 'networks', clock));
+    this.#networkPreference = new NetworkPreference(peers && new ReportExchange(peers, 'networks', clock));
     this.#candidacy = new Candidacy(configuration.preemptDelaySeconds);
     this.#router = router;
     this.#vips = vips;
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
     this.#clock = clock;
     this.#lastPeerCheck = { isAlone: false, checkedMs: clock.monotonicMs() };
     this.observeGroups();
   }
 
   /** Whether this director is the master of any VRRP instance. */
-  get isOwner(): boolean {
-    return this.groups.some((group) => group.isOwner);
+  get isMaster(): boolean {
+    return this.groups.some((group) => group.isMaster);
   }
 
   /** The addresses of `failover.gatewayAddresses` that this host currently holds. */
   get gatewayBindings(): readonly VipBinding[] {
     const { policy } = this.#router;
-    if (!this.isOwner || policy.configuration.gatewayAddresses.length === 0) return [];
+    if (!this.isMaster || policy.configuration.gatewayAddresses.length === 0) return [];
     return this.#router.observeHeld().filter(({ vip }) => policy.isGateway(vip));
   }
 
@@ -168,9 +169,9 @@ export class Election {
   isElsewhere(vip: IpAddress): boolean {
     // A service that intercepts whole networks has no VIP. Its clients may use any shared address as their gateway, so
     // it is elsewhere only if this director holds none.
-    if (isAnyDestination(vip)) return this.groups.length > 0 && !this.isOwner;
+    if (isAnyDestination(vip)) return this.groups.length > 0 && !this.isMaster;
     if (this.#router.policy.isGateway(vip)) return !this.gatewayBindings.some((held) => held.vip === vip);
-    return this.#vips.has(vip) && !this.groups.some((group) => group.isOwner && group.vips.includes(vip));
+    return this.#vips.has(vip) && !this.groups.some((group) => group.isMaster && group.vips.includes(vip));
   }
 
   /** Whether this director may take back the VIPs for which it is preferred. */
@@ -215,6 +216,8 @@ export class Election {
     );
     const isMaster = this.#observeMasters();
     for (const instance of instances) {
+      // `joinGuard` keeps VIPs out of keepalived's configuration while their holder may not send adverts to this host
+      // yet.
       const role = isMaster(instance.virtualRouterId) ? 'Master' : 'Backup';
       joinGuard.reconcile(
         instance,
@@ -226,17 +229,19 @@ export class Election {
     const isDecided = nowMs - (this.#listeningSinceMs ?? nowMs) >= electionMs;
     const isElectionPending = !isDecided && deadVrrpDevice === undefined && instances.length > 0;
     this.#undecidedSinceMs = isElectionPending ? (this.#undecidedSinceMs ?? nowMs) : undefined;
-    const distant = instances.flatMap((instance) => this.#networks.listVipsOutsideSubnets(instance));
-    const distantPeers = instances.flatMap((instance) => this.#networks.listDistantPeers(instance));
+    const vipsOutsideSubnets = instances.flatMap((instance) =>
+      this.#networkPreference.listVipsOutsideSubnets(instance),
+    );
+    const distantPeers = instances.flatMap((instance) => this.#networkPreference.listDistantPeers(instance));
     return {
-      ...(distant.length > 0 && { distant }),
+      ...(vipsOutsideSubnets.length > 0 && { vipsOutsideSubnets }),
       ...(distantPeers.length > 0 && { distantPeers }),
       deadVrrpDevice,
       unreachable: this.#unreachable,
       isDecided,
       hasLeft: instances.length > 0 && instances.every((instance) => this.#isInFaultState(instance, facts)),
       isCordoned: this.#cordon === 'Own',
-      heldUnheard: instances.flatMap(({ virtualRouterId: id, addresses }) =>
+      heldWithoutAdverts: instances.flatMap(({ virtualRouterId: id, addresses }) =>
         isMaster(id) ? addresses.map(({ ip }) => ip).filter((ip) => joinGuard.isWithheld(id, ip)) : [],
       ),
     };
@@ -248,16 +253,16 @@ export class Election {
    */
   observeGroups(): boolean {
     const { instances, configured } = this.#router;
-    const hostAddresses = instances.length === 0 ? [] : this.#link.observeAddresses();
+    const hostAddresses = instances.length === 0 ? [] : this.#hostNetwork.observeAddresses();
     const before = this.groups;
     this.groups = instances.map(({ virtualRouterId, addresses }) => {
       const configuredAddresses = listAddresses(configured, virtualRouterId);
-      const isOwner = configuredAddresses.length > 0 && isMasterOf(virtualRouterId, hostAddresses);
-      const ips = (isOwner ? configuredAddresses : addresses).map(({ ip }) => ip);
+      const isMaster = configuredAddresses.length > 0 && isMasterOf(virtualRouterId, hostAddresses);
+      const ips = (isMaster ? configuredAddresses : addresses).map(({ ip }) => ip);
       return {
         virtualRouterId,
         vips: ips.filter((ip) => this.#vips.size === 0 || this.#vips.has(ip)),
-        isOwner,
+        isMaster,
       };
     });
     return !isEqualJson(this.groups, before);
@@ -265,10 +270,11 @@ export class Election {
 
   /** Whether this director is a master and reaches no peer, according to the kernel's neighbour table. */
   observeIsAlone(nowMs: number): boolean {
-    if (!this.isOwner) this.#lastPeerCheck = { isAlone: false, checkedMs: nowMs };
+    if (!this.isMaster) this.#lastPeerCheck = { isAlone: false, checkedMs: nowMs };
     else if (nowMs - this.#lastPeerCheck.checkedMs >= peerCheckMs) {
       const { peers, neighbours } = this.#router;
-      const isAlone = peers.vrrpInterface !== undefined && this.#link.listProbeReplies(neighbours).size === 0;
+      const isAlone =
+        peers.vrrpInterface !== undefined && this.#hostNetwork.listProbeReplies(neighbours).size === 0;
       this.#lastPeerCheck = { isAlone, checkedMs: nowMs };
     }
     return this.#lastPeerCheck.isAlone;
@@ -276,7 +282,7 @@ export class Election {
 
   /** Lists the shared VIPs of which this director is not the master. */
   listVipsNotHeld(): readonly IpAddress[] {
-    const held = new Set(this.groups.flatMap(({ isOwner, vips }) => (isOwner ? vips : [])));
+    const held = new Set(this.groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])));
     return this.#vips.all.map(({ ip }) => ip).filter((ip) => !held.has(ip));
   }
 
@@ -286,7 +292,9 @@ export class Election {
    */
   listHeldElsewhere(): readonly VipBinding[] {
     const deadDevices = new Set(this.#unreachable.map(({ device }) => device));
-    const masterIds = new Set(this.groups.flatMap((group) => (group.isOwner ? [group.virtualRouterId] : [])));
+    const masterIds = new Set(
+      this.groups.flatMap((group) => (group.isMaster ? [group.virtualRouterId] : [])),
+    );
     return listAddresses(
       this.#router.instances.filter(({ virtualRouterId }) => !masterIds.has(virtualRouterId)),
     )
@@ -294,7 +302,10 @@ export class Election {
       .map(toBinding);
   }
 
-  /** Sets the priority in each instance. @throws LvsError LVS_FAILOVER_UNAVAILABLE */
+  /**
+   * Sets the priority in each instance, by writing the weight that keepalived adds to its base priority.
+   * @throws LvsError LVS_FAILOVER_UNAVAILABLE
+   */
   writeWeights(facts: ElectionFacts): undefined {
     const { instances, keepalived } = this.#router;
     const isMaster = this.#observeMasters();
@@ -302,7 +313,7 @@ export class Election {
     const { uplinks = [] } = facts;
     const subnets = uplinks.flatMap((uplink) => uplink.subnets);
     const subnetsWithLink = uplinks.flatMap((uplink) => (facts.hasLink(uplink.name) ? uplink.subnets : []));
-    this.#networks.publish(states, subnets, subnetsWithLink);
+    this.#networkPreference.publish(states, subnets, subnetsWithLink);
     let lowest: Rank | undefined;
     for (const state of states) {
       const rank = this.#rank(state, facts);
@@ -324,7 +335,8 @@ export class Election {
   ): InstanceState {
     const { virtualRouterId, addresses, preference } = instance;
     const covers = this.#coverageOf(instance);
-    // This director must not win an instance while keepalived's configuration lacks some of its addresses.
+    // `configured` has the instances as keepalived's configuration lists them. This director must not win an instance
+    // while some of its addresses are missing there.
     const isJoining =
       listAddresses(this.#router.configured, virtualRouterId).length < Math.max(1, addresses.length);
     const isFaulty = this.#isInFaultState(instance, facts);
@@ -344,8 +356,8 @@ export class Election {
     };
     const isMaster = isMasterIn(virtualRouterId);
     const vrrpDevice = this.#router.peers.vrrpInterface?.device;
-    const links = this.#caches.memo(groupByLink, addresses, { vrrpDevice });
-    const fitness = this.#candidacy.assess(isMaster, { covers, links });
+    const vipsByLink = this.#caches.memo(groupByLink, addresses, { vrrpDevice });
+    const fitness = this.#candidacy.assess(isMaster, { covers, vipsByLink });
     const rank = {
       health: computeHealth(fitness),
       configured: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
@@ -371,7 +383,7 @@ export class Election {
     // highest.
     const preference = isPreferred ? 'Home' : hasBestPriority ? 'Priority' : undefined;
     // `Distant` ranks it below a director that has addresses in more subnets of the VIPs.
-    const standing = this.#networks.hasBetterConnectedPeer(state)
+    const standing = this.#networkPreference.hasBetterConnectedPeer(state)
       ? 'Distant'
       : this.#candidacy.findStanding(isMaster, isPreferred || (hasBestPriority && this.mayPreempt));
     return rankDirector({
@@ -419,7 +431,7 @@ export class Election {
   /** Returns a test for whether this director is the master of an instance. */
   #observeMasters(): (virtualRouterId: number) => boolean {
     // A keepalived that was killed leaves its addresses behind, so they show a master only while it runs.
-    const hostAddresses = this.#listeningSinceMs === undefined ? [] : this.#link.observeAddresses();
+    const hostAddresses = this.#listeningSinceMs === undefined ? [] : this.#hostNetwork.observeAddresses();
     return (virtualRouterId) => isMasterOf(virtualRouterId, hostAddresses);
   }
 
@@ -428,10 +440,10 @@ export class Election {
     if (this.#router.instances.length === 0) return false;
     // The peers come from keepalived's configuration, because that is available before the cluster has been read.
     const neighbours = readPeers(this.#router.keepalived.configuration ?? '').map(toBinding);
-    if (this.#link.listProbeReplies(neighbours).size > 0) return true;
+    if (this.#hostNetwork.listProbeReplies(neighbours).size > 0) return true;
     if (nowMs - this.#probedMs >= probeMs) {
       this.#probedMs = nowMs;
-      this.#link.probeNeighbours(neighbours);
+      this.#hostNetwork.probeNeighbours(neighbours);
     }
     return false;
   }
@@ -441,9 +453,11 @@ export class Election {
     const vipsOnRestoredLinks = new Set(
       this.#unreachable.filter(({ device }) => hasLink(device)).map(({ ip }) => ip),
     );
-    const all = listAddresses(this.#router.instances);
-    this.#unreachable = all.filter(({ device }) => !hasLink(device));
+    const instanceAddresses = listAddresses(this.#router.instances);
+    this.#unreachable = instanceAddresses.filter(({ device }) => !hasLink(device));
     if (vipsOnRestoredLinks.size > 0)
-      this.#link.announceVips(this.#router.observeHeld().filter(({ vip }) => vipsOnRestoredLinks.has(vip)));
+      this.#hostNetwork.announceVips(
+        this.#router.observeHeld().filter(({ vip }) => vipsOnRestoredLinks.has(vip)),
+      );
   }
 }

@@ -8,7 +8,7 @@
 import type { IpAddress } from '#base';
 import type { HostNetwork, VipBinding } from '#host-network';
 
-type ProbingLink = Pick<HostNetwork, 'probeDuplicates' | 'probeForVips' | 'listProbeReplies'>;
+type ProbingNetwork = Pick<HostNetwork, 'probeDuplicates' | 'probeForVips' | 'listProbeReplies'>;
 
 interface WatchedVip {
   readonly binding: VipBinding;
@@ -29,13 +29,13 @@ const missesUntilUnheld = 5;
 const probesPerRound = 64;
 
 export class HolderMonitor {
-  readonly #link: ProbingLink;
+  readonly #hostNetwork: ProbingNetwork;
   #watched = new Map<IpAddress, WatchedVip>();
   readonly #pending = new Set<WatchedVip>();
   #probedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: ProbingLink) {
-    this.#link = link;
+  constructor(hostNetwork: ProbingNetwork) {
+    this.#hostNetwork = hostNetwork;
   }
 
   /** The VIPs for which no host replies. */
@@ -54,9 +54,9 @@ export class HolderMonitor {
     const before = this.#watched;
     this.#watched = new Map(
       bindings.map((binding) => {
-        const known = before.get(binding.vip);
-        const isSame = known?.binding.device === binding.device;
-        return [binding.vip, isSame ? known : { binding, misses: 0, dueMs: 0 }];
+        const previous = before.get(binding.vip);
+        const isSameDevice = previous?.binding.device === binding.device;
+        return [binding.vip, isSameDevice ? previous : { binding, misses: 0, dueMs: 0 }];
       }),
     );
   }
@@ -69,7 +69,7 @@ export class HolderMonitor {
     for (const vip of claimed) this.#noteHeld(vip, nowMs);
     if (nowMs - this.#probedMs < replyTimeoutMs) return;
     this.#probedMs = nowMs;
-    for (const { vip } of this.#link.listProbeReplies(listWithMisses(this.#pending)).keys())
+    for (const { vip } of this.#hostNetwork.listProbeReplies(listWithMisses(this.#pending)).keys())
       this.#noteHeld(vip, nowMs);
     for (const watched of this.#pending)
       watched.dueMs =
@@ -83,8 +83,8 @@ export class HolderMonitor {
     // The first probe is that of duplicate address detection, which has no sender address and so leaves nothing in the
     // neighbour table. Some switches drop it, so after a miss the kernel resolves the VIP in the ordinary way.
     const withoutMisses = due.flatMap(({ binding, misses }) => (misses === 0 ? [binding] : []));
-    if (withoutMisses.length > 0) this.#link.probeDuplicates(withoutMisses);
-    if (withoutMisses.length < due.length) this.#link.probeForVips(listWithMisses(due));
+    if (withoutMisses.length > 0) this.#hostNetwork.probeDuplicates(withoutMisses);
+    if (withoutMisses.length < due.length) this.#hostNetwork.probeForVips(listWithMisses(due));
   }
 
   #noteHeld(vip: IpAddress, nowMs: number): void {

@@ -54,6 +54,7 @@ export interface DistantPeer {
 /** What another director has reported for one VRRP instance. */
 interface PeerReport {
   readonly director: IpAddress;
+  /** The subnets that other directors have reported, and in which it has no address. */
   readonly lacks: readonly Cidr[];
   /** Its subnets that contain VIPs of the instance, each with one of those VIPs. */
   readonly subnets: readonly { readonly cidr: Cidr; readonly vip: IpAddress }[];

@@ -1,6 +1,7 @@
 /**
- * Directors with scripts tell each other their priorities in the instances that elect the preferred director. They then
- * know its result at once, and a script's weight moves the VIPs in one election, as in keepalived.
+ * Directors with tracked scripts tell each other their priorities in the VRRP instances that elect the preferred
+ * director. They then know the result of that election at once, so a script's weight moves the VIPs after one election
+ * instead of two, as in plain keepalived.
  *
  * ```
  * "LP", format (1 byte), and for each instance: VRID (1), priority (1), whether the sender is its master (1)
@@ -27,7 +28,7 @@ export class PriorityExchange {
     this.#peers = peers;
   }
 
-  /** Sends the reports when they change, and repeats them every `beatMs`. */
+  /** Sends the reports when they change, and repeats them at the interval of the directors' heartbeats (`beatMs`). */
   announce(reports: readonly PriorityReport[], nowMs: number): void {
     const bytes = Buffer.from([
       ...magic,

@@ -6,21 +6,21 @@ import { RoutedAddresses } from '../addresses/routed-addresses.ts';
 import { isMasterOf } from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-/** A keepalived that has just started needs this long to be elected routed master. */
+/** A keepalived that has just started needs this long to win the election. */
 const electionMs = 5000;
 
 /**
- * Follows the election of the routed master. Every director announces the routed VIPs and may withdraw them when it is
- * unfit. The routed master is the one director that never does, so that some director always serves them.
+ * Follows the election of the routed master. Every director announces the routed VIPs by BGP, and may withdraw them
+ * when it is unfit. The routed master is the one director that never does, so that some director always serves them.
  */
 export class RoutedElection {
   readonly #router: VrrpRouter;
   readonly addresses: RoutedAddresses;
   #otherMasterSinceMs: number | undefined;
 
-  constructor(router: VrrpRouter, { link }: RouterOptions) {
+  constructor(router: VrrpRouter, { hostNetwork }: RouterOptions) {
     this.#router = router;
-    this.addresses = new RoutedAddresses(link, router.keepalived.commandFiles, lifetimeSeconds);
+    this.addresses = new RoutedAddresses(hostNetwork, router.keepalived.commandFiles, lifetimeSeconds);
   }
 
   /** Whether another director has been the routed master for longer than this one would need to be elected. */

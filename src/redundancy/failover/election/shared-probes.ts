@@ -7,7 +7,7 @@ import type { SharedVips } from '../addresses/shared-vips.ts';
 import { listAddresses } from '../vrrp/vrrp-instances.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
-type ProbeLink = Pick<
+type ProbingNetwork = Pick<
   HostNetwork,
   'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
 >;
@@ -21,25 +21,26 @@ interface ProbeOptions {
   readonly router: VrrpRouter;
   readonly vips: SharedVips;
   readonly election: Election;
-  readonly link: HostNetwork;
+  readonly hostNetwork: HostNetwork;
   readonly clock: Clock;
   /** Whether a router may reply to every probe (proxy ARP). */
-  readonly hasProxy: boolean;
+  readonly hasProxyArp: boolean;
 }
 
 /**
- * Wraps the host's duplicate address detection for shared VIPs. Only foreign hosts are reported as conflicts. A reply
- * from another director goes to the parts that check the election instead.
+ * Wraps the host's duplicate address detection for shared VIPs, which are those that VRRP moves. Only foreign hosts are
+ * reported as conflicts. A reply from another director goes to the parts that check the election instead, such as
+ * `SplitBrainDetector`.
  */
-export class SharedVipProbes implements ProbeLink {
+export class SharedVipProbes implements ProbingNetwork {
   readonly #options: ProbeOptions;
   readonly #splitBrain: SplitBrainDetector;
   readonly holders: HolderMonitor;
 
   constructor(options: ProbeOptions) {
     this.#options = options;
-    this.#splitBrain = new SplitBrainDetector(options.link);
-    this.holders = new HolderMonitor(options.link);
+    this.#splitBrain = new SplitBrainDetector(options.hostNetwork);
+    this.holders = new HolderMonitor(options.hostNetwork);
   }
 
   /**
@@ -47,7 +48,7 @@ export class SharedVipProbes implements ProbeLink {
    * when the replies arrive.
    */
   probeForVips(bindings: readonly VipBinding[]): void {
-    this.#options.link.probeForVips([...bindings, ...this.#options.router.neighbours]);
+    this.#options.hostNetwork.probeForVips([...bindings, ...this.#options.router.neighbours]);
   }
 
   /**
@@ -55,12 +56,13 @@ export class SharedVipProbes implements ProbeLink {
    * Otherwise, a director that starts later would take the master's VIPs for conflicts, and never join their election.
    */
   listProbeReplies(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
-    const holders = this.#options.link.listProbeReplies(bindings);
+    const holders = this.#options.hostNetwork.listProbeReplies(bindings);
     if (holders.size === 0) return holders;
     const recognize = this.#recognizeDirectors();
     const foreign = new Map<VipBinding, string>();
     for (const [binding, holder] of holders) {
       if (recognize([binding.vip, holder], binding.device) === 'Foreign') foreign.set(binding, holder);
+      // `joinGuard` keeps this director from taking a VIP that another holds, until that one's adverts arrive.
       else this.#options.router.joinGuard.noteHeld(binding.vip);
     }
     return foreign;
@@ -68,7 +70,7 @@ export class SharedVipProbes implements ProbeLink {
 
   /** VIPs on another director are not probed, because their master would reply. */
   probeDuplicates(bindings: readonly VipBinding[]): void {
-    this.#options.link.probeDuplicates(
+    this.#options.hostNetwork.probeDuplicates(
       bindings.filter(({ vip }) => !this.#options.election.isElsewhere(vip)),
     );
   }
@@ -79,13 +81,13 @@ export class SharedVipProbes implements ProbeLink {
    * @returns the addresses that foreign hosts have claimed, each with the MAC address
    */
   receiveAddressClaims(isOwnVip: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
-    const { router, vips, election, link, clock } = this.#options;
+    const { router, vips, election, hostNetwork, clock } = this.#options;
     const { handover, policy } = router;
     // Conflicts over a VIP on another director are that director's concern.
     const isHeldHere = (ip: IpAddress): boolean => isOwnVip(ip) && !election.isElsewhere(ip);
     const isWatched = (ip: IpAddress): boolean =>
-      isHeldHere(ip) || (election.isOwner && policy.isGateway(ip));
-    const claims = link.receiveAddressClaims(
+      isHeldHere(ip) || (election.isMaster && policy.isGateway(ip));
+    const claims = hostNetwork.receiveAddressClaims(
       (ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip),
     );
     this.holders.receive(claims.keys(), clock.monotonicMs());
@@ -98,18 +100,18 @@ export class SharedVipProbes implements ProbeLink {
 
   /** Whether another director holds the same VIPs. Call it once a second. */
   detectSplitBrain(nowMs: number): boolean {
-    if (this.#options.election.isOwner) this.#splitBrain.probe(this, nowMs);
+    if (this.#options.election.isMaster) this.#splitBrain.probe(this, nowMs);
     return this.#splitBrain.hasSplitBrain(this, nowMs);
   }
 
   /** Passes the claims that may be a director's to the `SplitBrainDetector`. @returns those of foreign hosts */
   #findForeign(claims: readonly AddressClaim[]): readonly AddressClaim[] {
-    const { clock, hasProxy } = this.#options;
+    const { clock, hasProxyArp } = this.#options;
     const recognize = claims.length === 0 ? undefined : this.#recognizeDirectors();
     // With proxy ARP, a router replies to the split brain probe too, and such a reply is ignored.
     const classified = claims
       .map((claim) => ({ vip: claim[0], hardwareAddress: claim[1], holder: recognize?.(claim) }))
-      .filter(({ vip, holder }) => holder === 'Director' || !hasProxy || !this.#splitBrain.isProbed(vip));
+      .filter(({ vip, holder }) => holder === 'Director' || !hasProxyArp || !this.#splitBrain.isProbed(vip));
     const knownForeign = classified.filter(({ holder }) => holder === 'Foreign');
     const inferredForeign = this.#splitBrain.receive(
       classified
@@ -127,8 +129,8 @@ export class SharedVipProbes implements ProbeLink {
    * `Unknown`.
    */
   #recognizeDirectors(): (claim: AddressClaim, device?: string) => Holder {
-    const { router, vips, link } = this.#options;
-    const directors = new Set(link.listProbeReplies(router.neighbours).values());
+    const { router, vips, hostNetwork } = this.#options;
+    const directors = new Set(hostNetwork.listProbeReplies(router.neighbours).values());
     const devices = new Map(
       [...listAddresses(router.instances), ...vips.all].map(({ ip, device }) => [ip, device]),
     );

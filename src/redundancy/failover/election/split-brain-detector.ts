@@ -5,6 +5,7 @@ import type { HostNetwork, VipBinding } from '#host-network';
 const provenAfterMs = 5000;
 /** How often an address that another host has claimed is probed again. */
 const recheckIntervalMs = 2000;
+/** A claim is forgotten when it has not been repeated for this long. */
 const forgetAfterMs = 5000;
 const probeIntervalMs = 5000;
 
@@ -35,15 +36,15 @@ interface HeardClaim extends AddressClaim {
  * unless a director claims one on the VRRP interface too.
  */
 export class SplitBrainDetector {
-  readonly #link: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>;
+  readonly #hostNetwork: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>;
   readonly #claims = new Map<IpAddress, HeardClaim>();
   #recheckedMs = Number.NEGATIVE_INFINITY;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probed: readonly VipBinding[] = [];
   #listenedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(link: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>) {
-    this.#link = link;
+  constructor(hostNetwork: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>) {
+    this.#hostNetwork = hostNetwork;
   }
 
   /**
@@ -67,26 +68,26 @@ export class SplitBrainDetector {
 
   /**
    * Whether there is a split brain. Call it once a second.
-   * @param own this director's VIPs, which are read lazily because that costs system calls
+   * @param director has this director's VIPs as getters, because reading them costs system calls
    */
   hasSplitBrain(
-    own: { readonly ownBindings: readonly VipBinding[]; readonly canRecognizeDirectors: boolean },
+    director: { readonly ownBindings: readonly VipBinding[]; readonly canRecognizeDirectors: boolean },
     nowMs: number,
   ): boolean {
     if (this.#claims.size === 0) return false;
-    const claimed = own.ownBindings.filter(({ vip }) => this.#claims.has(vip));
-    const isOver = ({ vip }: VipBinding): boolean =>
+    const claimed = director.ownBindings.filter(({ vip }) => this.#claims.has(vip));
+    const isClaimExpired = ({ vip }: VipBinding): boolean =>
       nowMs - (this.#claims.get(vip)?.lastMs ?? nowMs) > forgetAfterMs;
     this.#announceUncontested(claimed);
-    const stillClaimed = claimed.filter((binding) => !isOver(binding));
+    const stillClaimed = claimed.filter((binding) => !isClaimExpired(binding));
     for (const vip of this.#claims.keys())
       if (!stillClaimed.some((binding) => binding.vip === vip)) this.#claims.delete(vip);
     if (stillClaimed.length > 0 && nowMs - this.#recheckedMs >= recheckIntervalMs) {
       this.#recheckedMs = nowMs;
-      this.#link.probeDuplicates(stillClaimed);
+      this.#hostNetwork.probeDuplicates(stillClaimed);
     }
     return [...this.#claims.values()].some(
-      ({ vip, isDirector }) => this.#isProven(vip) && (isDirector || !own.canRecognizeDirectors),
+      ({ vip, isDirector }) => this.#isProven(vip) && (isDirector || !director.canRecognizeDirectors),
     );
   }
 
@@ -95,11 +96,11 @@ export class SplitBrainDetector {
    * Without this probe, it would learn of the split brain only when the slow periodic check for address conflicts gets
    * to a VIP. Call it once a second on a master.
    */
-  probe(own: { readonly ownBindings: readonly VipBinding[] }, nowMs: number): void {
+  probe(director: { readonly ownBindings: readonly VipBinding[] }, nowMs: number): void {
     if (this.#claims.size > 0 || nowMs - this.#probedMs < probeIntervalMs) return;
     this.#probedMs = nowMs;
-    this.#probed = [...new Map(own.ownBindings.map((binding) => [binding.device, binding])).values()];
-    this.#link.probeDuplicates(this.#probed);
+    this.#probed = [...new Map(director.ownBindings.map((binding) => [binding.device, binding])).values()];
+    this.#hostNetwork.probeDuplicates(this.#probed);
   }
 
   /** Whether a claim of this address may be the reply to `probe`. */
@@ -117,7 +118,7 @@ export class SplitBrainDetector {
       claim.isReannounced = true;
       uncontested.push(binding);
     }
-    if (uncontested.length > 0) this.#link.announceVips(uncontested);
+    if (uncontested.length > 0) this.#hostNetwork.announceVips(uncontested);
   }
 
   #isProven(vip: IpAddress): boolean {

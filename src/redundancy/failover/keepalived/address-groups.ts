@@ -43,10 +43,10 @@ type GroupSettings = Pick<
 >;
 
 /** The VIPs of one VRRP instance, and whether this director is its master. */
-export interface SharedGroup {
+export interface VrrpGroup {
   readonly virtualRouterId: number;
   readonly vips: readonly IpAddress[];
-  readonly isOwner: boolean;
+  readonly isMaster: boolean;
 }
 
 const maxVrid = 255;
@@ -63,20 +63,20 @@ export function groupAddresses(
   settings: GroupSettings,
 ): (vip: IpAddress) => AddressGroup {
   const { virtualRouterId: firstId, instances = [] } = settings;
-  const taken = new Set([
+  const takenIds = new Set([
     firstId,
     routedMasterId(firstId),
     ...instances.map((instance) => instance.virtualRouterId),
   ]);
   const takeFreeId = (wanted: number): number | undefined => {
-    if (taken.size === maxVrid) return undefined;
+    if (takenIds.size === maxVrid) return undefined;
     let id = wanted;
-    while (taken.has(id)) id = (id % maxVrid) + 1;
-    taken.add(id);
+    while (takenIds.has(id)) id = (id % maxVrid) + 1;
+    takenIds.add(id);
     return id;
   };
-  const sorted = directors.toSorted((a, b) => compareIpAddresses(a.ip, b.ip));
-  const poolPlacements = pools.map((pool) => ({ pool, placements: listPlacements(pool, sorted) }));
+  const sortedDirectors = directors.toSorted((a, b) => compareIpAddresses(a.ip, b.ip));
+  const poolPlacements = pools.map((pool) => ({ pool, placements: listPlacements(pool, sortedDirectors) }));
   const placementsByKey = new Map(
     poolPlacements.flatMap(({ placements }) =>
       placements.map((placement) => [placementKey(placement), placement]),

@@ -16,7 +16,7 @@ import { isNeighbour, type AddressOnDevice, type FailoverConfiguration } from '.
  * The interface of this host for one of `failover.gatewayAddresses`, the addresses that real servers use as their
  * gateway and that move with the VIPs.
  */
-export interface GatewayPlace {
+export interface GatewayPlacement {
   readonly ip: IpAddress;
   /** Undefined if keepalived does not get the address. */
   readonly device: string | undefined;
@@ -42,10 +42,10 @@ const outsideNetworkProblem =
   'is in no network of this host. Give an interface of this host an address in that network, or correct it';
 
 /** Finds the interface of each gateway address. */
-export function placeGateways(settings: Settings, facts: GatewayFacts): readonly GatewayPlace[] {
+export function placeGateways(settings: Settings, facts: GatewayFacts): readonly GatewayPlacement[] {
   const { gatewayAddresses, directors = [] } = settings;
   const addresses = withoutAdoptable(facts.addresses, settings);
-  const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlace => {
+  const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlacement => {
     const subnet = addresses.find((address) => isNeighbour(ip, address));
     if (subnet === undefined) return { ip, device: undefined, problem: outsideNetworkProblem };
     const fixedKind = describeUnmovable(ip, subnet, directors, addresses);
@@ -103,47 +103,54 @@ function describeUnmovable(
  * provider's router. If the choice is ambiguous, the address stays where it is, because real servers may use it there.
  */
 function placeLinkLocal(
-  { ip }: GatewayPlace,
-  all: readonly GatewayPlace[],
+  { ip }: GatewayPlacement,
+  placements: readonly GatewayPlacement[],
   { addresses, addressPools, assigned = [] }: GatewayFacts,
-): GatewayPlace {
-  const first = all.find((other) => other.device !== undefined && !isInCidr(other.ip, linkLocal));
-  if (first !== undefined) return { ip, device: first.device };
+): GatewayPlacement {
+  const firstPlaced = placements.find(
+    (other) => other.device !== undefined && !isInCidr(other.ip, linkLocal),
+  );
+  if (firstPlaced !== undefined) return { ip, device: firstPlaced.device };
   const possibleDevices = [
-    ...new Set(addresses.filter((own) => isNeighbour(ip, own)).map(({ device }) => device)),
+    ...new Set(addresses.filter((hostAddress) => isNeighbour(ip, hostAddress)).map(({ device }) => device)),
   ];
   const networks = addressPools
     .flatMap(({ spec }) => spec.realServerCIDRs)
     .filter(({ address }) => ipFamily(address) === 'IPv6');
   const subnets = addresses.filter(
-    (own) => own.family === 'IPv6' && own.prefixLength < ipBits('IPv6') && !isInCidr(own.ip, linkLocal),
+    (hostAddress) =>
+      hostAddress.family === 'IPv6' &&
+      hostAddress.prefixLength < ipBits('IPv6') &&
+      !isInCidr(hostAddress.ip, linkLocal),
   );
-  const leadsToServers = (own: ObservedAddress): boolean =>
-    networks.some((network) => isInCidr(own.ip, network) || isNeighbour(network.address, own));
-  const [device, ...more] =
+  const leadsToServers = (hostAddress: ObservedAddress): boolean =>
+    networks.some(
+      (network) => isInCidr(hostAddress.ip, network) || isNeighbour(network.address, hostAddress),
+    );
+  const [device, ...otherDevices] =
     possibleDevices.length === 1
       ? possibleDevices
-      : new Set(subnets.filter(leadsToServers).map((own) => own.device));
-  const current = [...assigned, ...addresses].find((address) => address.ip === ip)?.device;
+      : new Set(subnets.filter(leadsToServers).map((hostAddress) => hostAddress.device));
+  const currentDevice = [...assigned, ...addresses].find((address) => address.ip === ip)?.device;
   const isOnChosenDevice = (network: Cidr): boolean =>
     subnets.some(
-      (own) =>
-        own.device === device &&
-        own.prefixLength <= network.prefixLength &&
-        isNeighbour(network.address, own),
+      (hostAddress) =>
+        hostAddress.device === device &&
+        hostAddress.prefixLength <= network.prefixLength &&
+        isNeighbour(network.address, hostAddress),
     );
   // The address does not leave an interface that has no subnet, unless all server networks are on the new one. That
   // interface may only have lost its addresses for a moment.
   const mayMove =
-    (current ?? device) === device ||
-    subnets.some((own) => own.device === current) ||
+    (currentDevice ?? device) === device ||
+    subnets.some((hostAddress) => hostAddress.device === currentDevice) ||
     (networks.length > 0 && networks.every(isOnChosenDevice));
-  if (device !== undefined && more.length === 0 && mayMove) return { ip, device };
-  if (current !== undefined && !addresses.some((own) => own.device === current))
+  if (device !== undefined && otherDevices.length === 0 && mayMove) return { ip, device };
+  if (currentDevice !== undefined && !addresses.some((hostAddress) => hostAddress.device === currentDevice))
     return { ip, device: undefined, problem: outsideNetworkProblem };
   return {
     ip,
-    device: current,
+    device: currentDevice,
     problem:
       'is link-local and fits several interfaces, so it is not added unless this director already had it on one. ' +
       'Narrow the realServerCIDRs of the pools to the IPv6 subnet of one interface, or list an unused address of ' +

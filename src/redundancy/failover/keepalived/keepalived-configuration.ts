@@ -44,6 +44,7 @@ export interface Instance {
   readonly virtualRouterId: number;
   /** Whether this director is preferred for the instance, and takes it back by preemption. */
   readonly isPreferred: boolean;
+  /** The priority that the user has configured, which directors compare in a second instance without VIPs. */
   readonly preference?: Preference | undefined;
   readonly addresses: readonly AddressOnDevice[];
 }
@@ -57,7 +58,10 @@ export interface HeartbeatFiles {
   readonly alive: string;
   /** Current while the director has been able to serve for long enough to preempt. */
   readonly preempt: string;
-  /** Current while the director is preferred as routed master, mostly because all its VIPs have healthy servers. */
+  /**
+   * Current while the director is preferred as routed master (see `RoutedMaster`), mostly because all its VIPs have
+   * healthy servers.
+   */
   readonly healthy: string;
   /**
    * The path of an instance's weight file, without the VRID at its end. The file holds what is added to the priority.
@@ -103,8 +107,8 @@ export function findVrrpInterface(
   directors: readonly IpAddress[],
   addresses: readonly ObservedAddress[],
 ): VrrpInterface {
-  const own = addresses.find(({ ip, device }) => device !== 'lo' && directors.includes(ip));
-  if (own === undefined) {
+  const ownAddress = addresses.find(({ ip, device }) => device !== 'lo' && directors.includes(ip));
+  if (ownAddress === undefined) {
     throw new LvsError(
       'LVS_CONFIG_INVALID',
       `None of the addresses of the directors (${directors.join(', ')}) is on this host.`,
@@ -116,10 +120,10 @@ export function findVrrpInterface(
       },
     );
   }
-  const others = directors.filter((ip) => ip !== own.ip && isNeighbour(ip, own));
-  const { prefixLength } = own;
-  const network = formatCidr({ address: maskAddress(own.ip, prefixLength), prefixLength });
-  return { device: own.device, ip: own.ip, network, others };
+  const others = directors.filter((ip) => ip !== ownAddress.ip && isNeighbour(ip, ownAddress));
+  const { prefixLength } = ownAddress;
+  const network = formatCidr({ address: maskAddress(ownAddress.ip, prefixLength), prefixLength });
+  return { device: ownAddress.device, ip: ownAddress.ip, network, others };
 }
 
 /**
@@ -177,8 +181,8 @@ export function formatKeepalivedConfiguration(
   { alive, preempt, healthy, weightPrefix }: HeartbeatFiles,
   routedMaster?: RoutedMaster,
 ): string {
-  // In the generated text, the script `home` is the bonus of a preferred director, and `whole` that of one whose VIPs
-  // all have healthy servers. The instance `keeper` elects the routed master.
+  // In the generated text, the script `home` is the bonus of a preferred director, and `whole` is the bonus of a
+  // director whose VIPs all have healthy servers. The instance `keeper` elects the routed master.
   const blocks = [
     ...(instances.some(({ isPreferred }) => isPreferred)
       ? [formatBonus('home', preempt, preferredWeight)]
@@ -262,8 +266,8 @@ ${formatBlock('virtual_ipaddress_excluded', excluded)}}
 }
 
 /**
- * Formats the instance that elects the preferred director. It tracks the heartbeat with weight 0, so a director that
- * cannot serve leaves this election altogether.
+ * Formats the instance without VIPs that elects the preferred director by the configured priorities. It tracks the
+ * heartbeat with weight 0, so a director that cannot serve leaves this election altogether.
  */
 function formatPreference(
   configuration: FailoverConfiguration,

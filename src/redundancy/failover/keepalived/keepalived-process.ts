@@ -74,6 +74,9 @@ export class KeepalivedProcess {
     return this.#currentConfiguration;
   }
 
+  /**
+   * The ip(8) batch files by which keepalived makes the routed VIPs permanent (`keep`) or lets them expire (`limit`).
+   */
   get commandFiles(): RoutedMaster['commands'] {
     return { keep: this.#path('keep-routed'), limit: this.#path('limit-routed') };
   }
@@ -137,7 +140,8 @@ export class KeepalivedProcess {
   /**
    * Tells keepalived whether this director can serve. If not, another one that can takes over within 2 seconds.
    * @param heartbeat.mayPreempt whether it may take back the VIPs for which it is preferred
-   * @param heartbeat.hasHealthyServers whether it is preferred as the routed master
+   * @param heartbeat.hasHealthyServers whether it is preferred as the routed master, the one director that never
+   * withdraws the VIPs that BGP announces
    * @throws LvsError LVS_FAILOVER_UNAVAILABLE
    */
   writeHeartbeat({
@@ -207,7 +211,7 @@ export class KeepalivedProcess {
     const file = this.#path('keepalived.conf');
     const { keep, limit } = this.commandFiles;
     // keepalived's last notify command would otherwise restore VIPs that have been released since.
-    for (const each of [keep, limit]) rmSync(each, { force: true });
+    for (const commandFile of [keep, limit]) rmSync(commandFile, { force: true });
     // A rename works on a full disk.
     if (existsSync(file)) renameSync(file, this.#pendingReloadFile);
     this.#currentConfiguration = undefined;
@@ -248,13 +252,13 @@ export class KeepalivedProcess {
    * would delay their clients
    */
   #write(configuration: string, maySkipTest: boolean): void {
-    const next = this.#path('keepalived.conf.next');
-    this.#withFiles(() => writeFileSync(next, configuration, { mode: 0o600 }));
+    const nextFile = this.#path('keepalived.conf.next');
+    this.#withFiles(() => writeFileSync(nextFile, configuration, { mode: 0o600 }));
     if (!maySkipTest || !differsOnlyInVips(this.#currentConfiguration ?? '', configuration))
-      testConfiguration(next);
+      testConfiguration(nextFile);
     this.#withFiles(() => {
       writeFileSync(this.#pendingReloadFile, '', { mode: 0o600 });
-      renameSync(next, this.#path('keepalived.conf'));
+      renameSync(nextFile, this.#path('keepalived.conf'));
     });
     this.#informedPid = undefined;
     this.#currentConfiguration = configuration;

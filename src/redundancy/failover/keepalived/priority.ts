@@ -16,8 +16,8 @@ export const noHeartbeatWeight = -50;
 /** The bonus of a preferred director. It is enough for a backup (-1) to preempt a master with clients (+1). */
 export const preferredWeight = 3;
 /**
- * Applies from keepalived's start until the director writes a weight. The weight that is left in the file may be that
- * of a master, and must not count.
+ * Applies from keepalived's start until the director writes a weight. The weight that is left in the weight file from
+ * an earlier run may be that of a master, and must not count.
  */
 export const startingWeight = -45;
 /** Gives a director that waits to join the lowest priority, because keepalived does not go below 1. */
@@ -34,8 +34,8 @@ const unconfirmedPriority = 21;
 const maxIdlePriority = 17;
 
 /**
- * The points that each step of lost services or failing scripts costs. It is more than any difference that
- * `standingWeights` and the bonus of a preferred director make.
+ * The points that each step of lost services or failing scripts costs (see `computeHealth`). It is more than any
+ * difference that `standingWeights` and the bonus of a preferred director make.
  */
 const lossStep = 7;
 /**
@@ -183,8 +183,8 @@ function explainRank(state: DirectorState): string | undefined {
 }
 
 /**
- * Returns the weight that keepalived adds for each dead link. @param links the number of links that the instance tracks
- * besides its VRRP interface
+ * Returns the weight that keepalived adds for each dead link.
+ * @param links the number of links that the instance tracks besides its VRRP interface
  */
 export function computeLinkWeight(links: number): number {
   return Math.min(-lossStep, Math.ceil(allLinksWeight / links));

@@ -69,15 +69,15 @@ function warnOfRouted(
   { adoptAddresses = [], instances = [], interfaces = [] }: FailoverConfiguration,
   { addresses, addressPools }: SettingFacts,
 ): readonly SettingWarning[] {
-  const named = new Set([
+  const namedAddresses = new Set([
     ...adoptAddresses,
     ...[...instances, ...interfaces].flatMap((entry) => entry.addresses),
   ]);
-  const announcing = addressPools.filter(({ spec }) => spec.announce !== undefined);
+  const announcingPools = addressPools.filter(({ spec }) => spec.announce !== undefined);
   const routed = addresses
-    .filter(({ ip, device }) => device === routedVipDevice && named.has(ip))
+    .filter(({ ip, device }) => device === routedVipDevice && namedAddresses.has(ip))
     .map(({ ip }) => ip)
-    .filter((ip) => !announcing.some((pool) => isInPool(ip, pool)));
+    .filter((ip) => !announcingPools.some((pool) => isInPool(ip, pool)));
   if (routed.length === 0) return [];
   const message =
     `No uplink is known for ${formatVips(routed)}, so every director has it on ${routedVipDevice} and none announces ` +
@@ -94,10 +94,10 @@ function warnOfGateways(
   const warnings = places.flatMap(({ ip, problem }): SettingWarning[] =>
     problem === undefined ? [] : [{ where, reason: 'GatewayUnusable', message: `${ip} ${problem}.` }],
   );
-  const unbound = facts.lacksElection ? places.filter(({ device }) => device !== undefined) : [];
-  if (unbound.length === 0) return warnings;
+  const unboundGateways = facts.lacksElection ? places.filter(({ device }) => device !== undefined) : [];
+  if (unboundGateways.length === 0) return warnings;
   const message =
-    `No director adds ${unbound.map(({ ip }) => ip).join(', ')}. Gateway addresses need a second director in this ` +
+    `No director adds ${unboundGateways.map(({ ip }) => ip).join(', ')}. Gateway addresses need a second director in this ` +
     'subnet, and a VIP that is routed or moves by VRRP (in a cluster: announce.l2).';
   return [...warnings, { where, reason: 'GatewayNotElected', message }];
 }

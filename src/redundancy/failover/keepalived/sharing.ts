@@ -3,7 +3,10 @@ import type { IpAddress } from '#base';
 import { groupAddresses, isInPool, type AddressGroup, type Peer } from './address-groups.ts';
 import type { AddressOnDevice, FailoverConfiguration, VrrpInterface } from './keepalived-configuration.ts';
 
-/** The directors that share VIPs, and the pools that decide which VIPs are shared. */
+/**
+ * The directors that share VIPs, and the pools that decide which VIPs are shared. A shared VIP is one that VRRP moves
+ * between directors.
+ */
 export interface SharingInput {
   /** Each director of the cluster, this one included. Undefined without a cluster: the configuration lists them. */
   readonly directors: readonly Peer[] | undefined;
@@ -83,11 +86,11 @@ export class SharingPolicy {
   group(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
     const groupOf = groupAddresses(this.addressPools, directors, this.configuration);
     const directorsKey = directors.map(({ ip }) => ip).join();
-    const known = this.#groups.get(directorsKey) ?? new Map<IpAddress, AddressGroup>();
-    this.#groups.set(directorsKey, known);
+    const groupByVip = this.#groups.get(directorsKey) ?? new Map<IpAddress, AddressGroup>();
+    this.#groups.set(directorsKey, groupByVip);
     return (ip) => {
-      const group = known.get(ip) ?? groupOf(ip);
-      known.set(ip, group);
+      const group = groupByVip.get(ip) ?? groupOf(ip);
+      groupByVip.set(ip, group);
       return group;
     };
   }

@@ -14,33 +14,33 @@ const retryMs = 10_000;
 
 export class AdvertConntrackEntries {
   readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
-  readonly #link: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>;
+  readonly #hostNetwork: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>;
   #dueMs = Number.NEGATIVE_INFINITY;
   failure: LvsError | undefined;
 
   constructor(
     router: Pick<VrrpRouter, 'peers' | 'policy'>,
-    link: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>,
+    hostNetwork: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>,
   ) {
     this.#router = router;
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
   }
 
   /** Call it once a second, because other programs may flush the table. It leaves a host without conntrack alone. */
   keep(rules: PacketRules | undefined, nowMs: number): void {
-    const own = this.#router.peers.vrrpInterface?.ip;
-    if (own === undefined || rules === undefined || nowMs < this.#dueMs) return;
+    const ownIp = this.#router.peers.vrrpInterface?.ip;
+    if (ownIp === undefined || rules === undefined || nowMs < this.#dueMs) return;
     this.failure = attempt((): undefined => {
-      if (!isConntrackInUse(rules, ipFamily(own)) && this.#link.listFirewalls().length === 0) return;
-      for (const peer of this.#listPeers(own)) this.#link.conntrack.assureAdverts(own, peer);
+      if (!isConntrackInUse(rules, ipFamily(ownIp)) && this.#hostNetwork.listFirewalls().length === 0) return;
+      for (const peer of this.#listPeers(ownIp)) this.#hostNetwork.conntrack.assureAdverts(ownIp, peer);
     });
     this.#dueMs = nowMs + (this.failure === undefined ? renewMs : retryMs);
   }
 
   /** Directors of other subnets count too, because they take part in the VRRP election for routed VIPs. */
-  #listPeers(own: IpAddress): ReadonlySet<IpAddress> {
+  #listPeers(ownIp: IpAddress): ReadonlySet<IpAddress> {
     const { peers, policy } = this.#router;
-    const all = [...peers.all, ...policy.directors.map(({ ip }) => ip)];
-    return new Set(all.filter((ip) => ip !== own && ipFamily(ip) === ipFamily(own)));
+    const directorIps = [...peers.all, ...policy.directors.map(({ ip }) => ip)];
+    return new Set(directorIps.filter((ip) => ip !== ownIp && ipFamily(ip) === ipFamily(ownIp)));
   }
 }

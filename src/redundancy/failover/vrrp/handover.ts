@@ -21,7 +21,7 @@ const replyWaitMs = 500;
 /** The master stops sharing a VIP this much later than the backups, which would otherwise take it over. */
 const lingerMs = 3000;
 
-type HandoverLink = Pick<
+type HandoverNetwork = Pick<
   HostNetwork,
   | 'observeAddresses'
   | 'bindVips'
@@ -33,16 +33,16 @@ type HandoverLink = Pick<
 >;
 
 export class Handover {
-  readonly #link: HandoverLink;
+  readonly #hostNetwork: HandoverNetwork;
   readonly #clock: Clock;
   readonly #electionMs: number;
   readonly #copies = new Map<IpAddress, { readonly binding: VipBinding; readonly sinceMs: number }>();
   #returnsAtMs = new Map<IpAddress, number>();
 
   /** @param electionMs how long keepalived listens before it becomes master */
-  constructor(link: HandoverLink, clock: Clock, electionMs = 0) {
+  constructor(hostNetwork: HandoverNetwork, clock: Clock, electionMs = 0) {
     this.#electionMs = electionMs;
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
     this.#clock = clock;
   }
 
@@ -55,10 +55,13 @@ export class Handover {
     return this.#copies.has(vip);
   }
 
-  /** Puts a copy of each address on the loopback device. @param bindings addresses that this host has on an uplink */
+  /**
+   * Puts a copy of each address on the loopback device.
+   * @param bindings addresses that this host has on an uplink
+   */
   begin(bindings: readonly VipBinding[]): void {
     if (bindings.length === 0) return;
-    this.#link.bindVips(bindings.map(copyOf));
+    this.#hostNetwork.bindVips(bindings.map(copyOf));
     const sinceMs = this.#clock.monotonicMs();
     for (const binding of bindings) this.#copies.set(binding.vip, { binding, sinceMs });
   }
@@ -67,7 +70,7 @@ export class Handover {
   resume(shared: readonly VipBinding[]): void {
     if (shared.length === 0) return;
     const copies = new Set(
-      this.#link
+      this.#hostNetwork
         .observeAddresses()
         .filter(({ device, protocol }) => device === withdrawnVipDevice && protocol === vipAddressProtocol)
         .map(({ ip }) => ip),
@@ -82,14 +85,14 @@ export class Handover {
    */
   adopt(adoptable: ReadonlySet<ObservedAddress>, incoming: readonly AddressOnDevice[]): void {
     const devices = new Map(incoming.map(({ ip, device }) => [ip, device]));
-    const found = [...adoptable].filter(({ ip }) => devices.has(ip));
-    this.begin(found.map(({ ip, device }) => toBinding({ ip, device: devices.get(ip) ?? device })));
-    if (found.length > 0) this.#link.removeAddresses(found);
+    const adopted = [...adoptable].filter(({ ip }) => devices.has(ip));
+    this.begin(adopted.map(({ ip, device }) => toBinding({ ip, device: devices.get(ip) ?? device })));
+    if (adopted.length > 0) this.#hostNetwork.removeAddresses(adopted);
   }
 
   end(bindings: readonly VipBinding[]): void {
     if (bindings.length === 0) return;
-    this.#link.releaseVips(bindings.map(copyOf));
+    this.#hostNetwork.releaseVips(bindings.map(copyOf));
     for (const { vip } of bindings) this.#copies.delete(vip);
   }
 
@@ -108,10 +111,10 @@ export class Handover {
   }
 
   /** @returns the VIPs that keepalived must release now */
-  beginReturn(observeOwn: () => readonly VipBinding[]): readonly IpAddress[] {
+  beginReturn(observeHeld: () => readonly VipBinding[]): readonly IpAddress[] {
     const nowMs = this.#clock.monotonicMs();
     const due = new Set([...this.#returnsAtMs].flatMap(([ip, atMs]) => (atMs <= nowMs ? [ip] : [])));
-    if (due.size > 0) this.begin(observeOwn().filter(({ vip }) => due.has(vip)));
+    if (due.size > 0) this.begin(observeHeld().filter(({ vip }) => due.has(vip)));
     for (const ip of due) this.#returnsAtMs.delete(ip);
     return [...due];
   }
@@ -129,9 +132,9 @@ export class Handover {
         !returningSet.has(binding) &&
         (isOnUplink(binding) || (isKeepalivedRunning && this.#isOverdue(binding))),
     );
-    const bound = this.#link.bindVips(returning.filter((binding) => !isOnUplink(binding)));
+    const bound = this.#hostNetwork.bindVips(returning.filter((binding) => !isOnUplink(binding)));
     const kept = returning.filter((binding) => isOnUplink(binding) && this.#isOverdue(binding));
-    this.#link.setVipLifetime(kept, undefined);
+    this.#hostNetwork.setVipLifetime(kept, undefined);
     this.end([...elected, ...bound.map(({ binding }) => binding), ...kept]);
   }
 
@@ -143,15 +146,15 @@ export class Handover {
     const heldVips = bindings.filter(this.#observePresence());
     this.begin(heldVips);
     // The first call of `receiveAddressClaims` starts to listen for other hosts that announce an address.
-    if (heldVips.length > 0) this.#link.receiveAddressClaims(() => false);
+    if (heldVips.length > 0) this.#hostNetwork.receiveAddressClaims(() => false);
     stopKeepalived();
     if (heldVips.length === 0) return;
     this.#awaitRemoval(heldVips);
     block(replyWaitMs);
-    this.#link.probeDuplicates(heldVips);
+    this.#hostNetwork.probeDuplicates(heldVips);
     block(replyWaitMs);
-    const claims = this.#link.receiveAddressClaims((ip) => this.has(ip));
-    this.#link.bindVips(heldVips.filter(({ vip }) => !claims.has(vip)));
+    const claims = this.#hostNetwork.receiveAddressClaims((ip) => this.has(ip));
+    this.#hostNetwork.bindVips(heldVips.filter(({ vip }) => !claims.has(vip)));
     this.end(heldVips);
   }
 
@@ -166,7 +169,7 @@ export class Handover {
     seconds: number,
   ): readonly IpAddress[] {
     const heldVips = bindings.filter(this.#observePresence());
-    this.#link.setVipLifetime(heldVips.map(copyOf), seconds);
+    this.#hostNetwork.setVipLifetime(heldVips.map(copyOf), seconds);
     stopKeepalived();
     this.#awaitRemoval(heldVips);
     return heldVips.map(({ vip }) => vip);
@@ -182,7 +185,7 @@ export class Handover {
   }
 
   #observePresence(): (binding: VipBinding) => boolean {
-    const observed = new Set(this.#link.observeAddresses().map(({ ip, device }) => `${ip} ${device}`));
+    const observed = new Set(this.#hostNetwork.observeAddresses().map(({ ip, device }) => `${ip} ${device}`));
     return ({ vip, device }) => observed.has(`${vip} ${device}`);
   }
 }

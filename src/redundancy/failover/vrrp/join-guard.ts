@@ -23,13 +23,13 @@ const missesUntilFree = 2;
  * a backup, which proves that adverts arrive, or once their holder stops replying.
  */
 export class JoinGuard {
-  readonly #link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
+  readonly #hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #held = new Set<IpAddress>();
   /** By VRID. */
   readonly #waits = new Map<number, Wait>();
 
-  constructor(link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>) {
-    this.#link = link;
+  constructor(hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>) {
+    this.#hostNetwork = hostNetwork;
   }
 
   /** Records that another director replied for a VIP that is about to be shared. */
@@ -98,13 +98,13 @@ export class JoinGuard {
 
   #probe({ misses, probedMs }: Wait, addresses: readonly AddressOnDevice[]): void {
     const bindings = addresses.filter(({ ip }) => misses.has(ip)).map(toBinding);
-    const replies = probedMs === undefined ? undefined : this.#link.listProbeReplies(bindings);
+    const replies = probedMs === undefined ? undefined : this.#hostNetwork.listProbeReplies(bindings);
     const before = new Map(misses);
     misses.clear();
     for (const binding of bindings) {
       const count = replies?.has(binding) === false ? (before.get(binding.vip) ?? 0) + 1 : 0;
       if (count < missesUntilFree) misses.set(binding.vip, count);
     }
-    this.#link.probeForVips(bindings);
+    this.#hostNetwork.probeForVips(bindings);
   }
 }

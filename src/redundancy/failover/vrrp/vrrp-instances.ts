@@ -16,20 +16,20 @@ export type InstanceAddresses = Omit<Instance, 'isPreferred'> & { readonly isPre
 /** Computes the VRRP instances of one director. */
 export function computeInstances(
   policy: SharingPolicy,
-  { ip: own, others }: VrrpInterface,
+  { ip: ownIp, others }: VrrpInterface,
   vips: readonly AddressOnDevice[],
   gateways: readonly AddressOnDevice[],
 ): readonly Instance[] {
-  const groupOf = policy.group(policy.directors.filter(({ ip }) => ip === own || others.includes(ip)));
+  const groupOf = policy.group(policy.directors.filter(({ ip }) => ip === ownIp || others.includes(ip)));
   const instances = new Map<number, Instance & { readonly addresses: AddressOnDevice[] }>();
   // A VIP that is also a gateway address must not be listed twice.
-  const rest = vips.filter(({ ip }) => !gateways.some((gateway) => gateway.ip === ip));
-  for (const address of [...gateways, ...rest]) {
+  const otherVips = vips.filter(({ ip }) => !gateways.some((gateway) => gateway.ip === ip));
+  for (const address of [...gateways, ...otherVips]) {
     const { virtualRouterId, preferredDirectors, members, preference } = groupOf(address.ip);
-    if (members?.includes(own) === false) continue;
+    if (members?.includes(ownIp) === false) continue;
     const instance = instances.get(virtualRouterId) ?? {
       virtualRouterId,
-      isPreferred: preferredDirectors.includes(own),
+      isPreferred: preferredDirectors.includes(ownIp),
       preference,
       addresses: [],
     };

@@ -41,16 +41,16 @@ export class VrrpPeers {
     hostAddresses: readonly ObservedAddress[],
     nowMs: number,
   ): VrrpInterface | LvsError {
-    const found = tryFindVrrpInterface(directors, hostAddresses);
-    this.#updatesWithoutAddress = found instanceof LvsError ? this.#updatesWithoutAddress + 1 : 0;
-    if (found instanceof LvsError) return found;
-    const { ip: own, others } = found;
-    const former = [...this.#peers]
+    const vrrpInterface = tryFindVrrpInterface(directors, hostAddresses);
+    this.#updatesWithoutAddress = vrrpInterface instanceof LvsError ? this.#updatesWithoutAddress + 1 : 0;
+    if (vrrpInterface instanceof LvsError) return vrrpInterface;
+    const { ip: ownIp, others } = vrrpInterface;
+    const formerPeers = [...this.#peers]
       .map(([ip, leftMs = nowMs]) => [ip, leftMs] as const)
-      .filter(([ip]) => ip !== own && ipFamily(ip) === ipFamily(own) && !others.includes(ip))
+      .filter(([ip]) => ip !== ownIp && ipFamily(ip) === ipFamily(ownIp) && !others.includes(ip))
       .filter(([, leftMs]) => nowMs - leftMs < this.#graceMs);
-    this.#peers = new Map([...others.map((ip) => [ip, undefined] as const), ...former]);
-    this.vrrpInterface = { ...found, others: this.all };
+    this.#peers = new Map([...others.map((ip) => [ip, undefined] as const), ...formerPeers]);
+    this.vrrpInterface = { ...vrrpInterface, others: this.all };
     return this.vrrpInterface;
   }
 }

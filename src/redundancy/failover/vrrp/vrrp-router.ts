@@ -32,7 +32,7 @@ const formerPeerMs = { cluster: 30_000, files: 3_600_000 };
 
 export interface RouterOptions {
   readonly configuration: FailoverConfiguration;
-  readonly link: HostNetwork;
+  readonly hostNetwork: HostNetwork;
   readonly clock: Clock;
 }
 
@@ -53,7 +53,9 @@ export class VrrpRouter {
   readonly #options: RouterOptions;
   readonly keepalived: KeepalivedProcess;
   readonly peers: VrrpPeers;
+  /** Keeps a copy of a VIP on `lo` while it passes between the director and keepalived. */
   readonly handover: Handover;
+  /** Withholds from keepalived the VIPs of another director whose adverts do not arrive yet. */
   readonly joinGuard: JoinGuard;
   /** These two functions are memoized, because they are called each second and handle every VIP. */
   readonly #computeInstances = rememberLast(computeInstances, isEqualJson);
@@ -67,18 +69,18 @@ export class VrrpRouter {
   };
 
   constructor(keepalived: KeepalivedProcess, options: RouterOptions) {
-    const { configuration, link, clock } = options;
-    const before = keepalived.configuration ?? '';
+    const { configuration, hostNetwork, clock } = options;
+    const previousText = keepalived.configuration ?? '';
     const graceMs = configuration.directors === undefined ? formerPeerMs.cluster : formerPeerMs.files;
-    const peers = readPeers(before).map(({ ip }) => ip);
-    const instances = readInstances(before);
+    const peers = readPeers(previousText).map(({ ip }) => ip);
+    const instances = readInstances(previousText);
     this.#options = options;
     this.keepalived = keepalived;
     this.peers = new VrrpPeers(peers, graceMs);
-    this.handover = new Handover(link, clock, 4 * configuration.advertMilliseconds);
-    this.joinGuard = new JoinGuard(link);
+    this.handover = new Handover(hostNetwork, clock, 4 * configuration.advertMilliseconds);
+    this.joinGuard = new JoinGuard(hostNetwork);
     this.policy = new SharingPolicy(configuration);
-    this.#hasRouted = hasRoutedMaster(before);
+    this.#hasRouted = hasRoutedMaster(previousText);
     this.#instances = { desired: instances, configured: instances };
   }
 
@@ -109,7 +111,7 @@ export class VrrpRouter {
 
   /** Reads the addresses that keepalived has put on this host, including gateway addresses. */
   observeHeld(): readonly VipBinding[] {
-    return listHeld(this.instances, this.#options.link.observeAddresses());
+    return listHeld(this.instances, this.#options.hostNetwork.observeAddresses());
   }
 
   /**
@@ -119,7 +121,7 @@ export class VrrpRouter {
   get neighbours(): readonly VipBinding[] {
     const found =
       this.peers.vrrpInterface ??
-      tryFindVrrpInterface(this.policy.directors, this.#options.link.observeAddresses());
+      tryFindVrrpInterface(this.policy.directors, this.#options.hostNetwork.observeAddresses());
     return found instanceof LvsError ? [] : found.others.map((ip) => toBinding({ ip, device: found.device }));
   }
 
@@ -135,8 +137,8 @@ export class VrrpRouter {
 
   #rewrite(vips: readonly AddressOnDevice[]): void {
     const { keepalived, policy, handover } = this;
-    const { configuration, link, clock } = this.#options;
-    const hostAddresses = link.observeAddresses();
+    const { configuration, hostNetwork, clock } = this.#options;
+    const hostAddresses = hostNetwork.observeAddresses();
     const vrrpInterface = this.peers.update(policy.directors, hostAddresses, clock.monotonicMs());
     // Without this host's own address, keepalived would receive no adverts and take the VIPs.
     if (this.peers.hasLostOwnAddress) keepalived.stop();
@@ -159,12 +161,13 @@ export class VrrpRouter {
             assignGatewayDevices(configuration, facts, hasVips),
           )
         : [];
+    // These are addresses that another VRRP daemon has left on this host, and that keepalived is to take over.
     const adoptable = findAdoptable(hostAddresses, configuration);
     if (adoptable.size > 0) {
-      const known = new Set(listAddresses(this.configured).map(({ ip }) => ip));
+      const configuredIps = new Set(listAddresses(this.configured).map(({ ip }) => ip));
       handover.adopt(
         adoptable,
-        listAddresses(desired).filter(({ ip }) => !known.has(ip)),
+        listAddresses(desired).filter(({ ip }) => !configuredIps.has(ip)),
       );
     }
     const isJoining = ({ virtualRouterId, addresses }: InstanceAddresses): boolean =>
@@ -191,7 +194,7 @@ export class VrrpRouter {
    */
   #formatIndexes(addresses: readonly AddressOnDevice[]): string | undefined {
     const names = new Set(addresses.map(({ device }) => device));
-    const links = this.#options.link.observeLinks().filter(({ name }) => names.has(name));
+    const links = this.#options.hostNetwork.observeLinks().filter(({ name }) => names.has(name));
     if (links.length < names.size) return undefined;
     return `# Interfaces: ${links
       .map(({ name, index }) => `${name}=${index}`)

@@ -49,7 +49,7 @@ function start(
     configuration: settings,
     keepalived: 'Wait',
     stateDirectory: folder.path,
-    link,
+    hostNetwork: link,
     syncDaemons: { listSyncDaemons: () => [] },
     clock,
   });
@@ -165,7 +165,7 @@ describe('a director sends no heartbeat', () => {
 
 it('a master that restarts with stale objects keeps its VIPs', async (t) => {
   const { source, failover, pass } = start(t);
-  t.mock.getter(failover, 'isOwner', () => true);
+  t.mock.getter(failover, 'isMaster', () => true);
   source.view = { resources, isComplete: false };
   assert.equal((await pass()).ability.canServe, true);
 });
@@ -184,7 +184,7 @@ it('an idle loop publishes a change of the election', async (t) => {
     unreachable: [],
     unheld: [],
     unassigned: [],
-    heldUnheard: [],
+    heldWithoutAdverts: [],
     hasSplitBrain: true,
   }));
   assert.equal((await converge()).published.failover?.hasSplitBrain, true);

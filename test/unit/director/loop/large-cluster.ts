@@ -107,7 +107,7 @@ export class LargeCluster {
       ...common,
       configuration: settings,
       keepalived: 'Wait',
-      link,
+      hostNetwork: link,
       syncDaemons: { listSyncDaemons: () => [], getTimeouts: () => ({ tcp: 900 }) },
     });
     const host = (this.host = new Host({

@@ -53,8 +53,8 @@ function open(settings: object, servers = 2, earlier: { memory?: ScriptMemory; i
     virtualServices: [virtualService('web', { healthCheck: { tcp: {}, flapDamping: false } })],
     realServers: [realServer('web', 'web', rips)],
   });
-  const observe = (isOwner = false, isDecided = true) => {
-    const groups = [{ virtualRouterId: 77, vips: ['192.0.2.10'], isOwner }];
+  const observe = (isMaster = false, isDecided = true) => {
+    const groups = [{ virtualRouterId: 77, vips: ['192.0.2.10'], isMaster }];
     scripts.observe(web.desired, web.memory, { groups, isDecided, deadVrrpDevice: undefined });
   };
   /** Ends all runs, also those that waited for them. */

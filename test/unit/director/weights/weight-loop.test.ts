@@ -38,7 +38,7 @@ function declare(realServers: readonly RealServerResource[], spec: object = {}):
 /** A director whose kernel has what it was last asked for, and counts what the test says. */
 class Director {
   readonly options: WeightLoopOptions;
-  readonly failover = { isOwner: false, mustKeepRoutedVips: false };
+  readonly failover = { isMaster: false, mustKeepRoutedVips: false };
   readonly listeners = new Map<string, (bytes: Buffer, from: IpAddress) => void>();
   readonly #time: FakeTime;
   #loop: WeightLoop | undefined;
@@ -339,7 +339,7 @@ describe('two standalone directors', () => {
       Director,
     ];
     [master.peer, other.peer] = [other, master];
-    master.failover.isOwner = master.failover.mustKeepRoutedVips = true;
+    master.failover.isMaster = master.failover.mustKeepRoutedVips = true;
     master.active = { [a]: 2, [b]: 2, [c]: 20 };
     return { time, master, other };
   }
@@ -349,7 +349,7 @@ describe('two standalone directors', () => {
     await run(time, 62, master, other);
     assert.deepEqual(other.reconcile(), master.reconcile());
     master.loop.close();
-    other.failover.isOwner = true;
+    other.failover.isMaster = true;
     await run(time, 10, other);
     assertThirdIsLow(other.reconcile());
   });

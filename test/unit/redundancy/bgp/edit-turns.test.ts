@@ -16,11 +16,11 @@ function play(arrivals: readonly number[], outage: number, foreign?: Buffer): re
   const count = arrivals.length + sent.size;
   const world = { second: 0, delivered: [...sent] };
   const directors = arrivals.map((arrival, index) => {
-    const own = `10.0.0.${index + 1}`;
+    const ownIp = `10.0.0.${index + 1}`;
     const peers = {
-      members: { own, count },
-      send: (bytes: Buffer) => sent.set(own, bytes),
-      heard: () => new Map(world.delivered.filter(([from]) => from !== own)),
+      members: { ownIp, count },
+      send: (bytes: Buffer) => sent.set(ownIp, bytes),
+      heard: () => new Map(world.delivered.filter(([from]) => from !== ownIp)),
     };
     return {
       arrival,

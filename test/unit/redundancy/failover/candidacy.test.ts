@@ -34,7 +34,7 @@ const sound = {
 
 const weigh = (candidacy, isMaster, isPreferred = false) =>
   rankDirector({
-    ...candidacy.assess(isMaster, { covers: () => true, links: new Map() }),
+    ...candidacy.assess(isMaster, { covers: () => true, vipsByLink: new Map() }),
     standing: candidacy.findStanding(isMaster, isPreferred),
   }).weight;
 

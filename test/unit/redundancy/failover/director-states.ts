@@ -87,7 +87,7 @@ export function openDirector(first: State) {
     { size: serviceCount, has: () => true },
     {
       configuration,
-      link: { observeAddresses: () => host, announceVips() {} },
+      hostNetwork: { observeAddresses: () => host, announceVips() {} },
       clock: { monotonicMs: () => nowMs },
       peers: isDistant
         ? { send() {}, heard: (kind) => (kind === 'networks' ? reportOfPeer : new Map()) }

@@ -53,7 +53,7 @@ beforeEach(() => {
     configuration: defaultFailover(),
     keepalived: 'Start',
     stateDirectory: mkdtempSync(join(tmpdir(), 'failover-')),
-    link: link as HostNetwork,
+    hostNetwork: link as HostNetwork,
     syncDaemons: { listSyncDaemons: () => [], startSyncDaemon: () => {}, stopSyncDaemon: () => {} },
     clock: new FakeTime(),
   });
@@ -64,8 +64,8 @@ describe('a director that shares addresses', () => {
     host.push(address('192.0.2.10', 32, vipAddressProtocol));
     const directors = [{ ip: ip('192.0.2.2'), labels: {} }];
     failover.vips.follow({ directors, addressPools: pools, isComplete: true });
-    const { isOwner, isAlone, groups } = failover.reconcile(able) ?? {};
-    assert.deepEqual([isOwner, isAlone, groups?.flatMap(({ vips }) => vips)], [true, true, ['192.0.2.10']]);
+    const { isMaster, isAlone, groups } = failover.reconcile(able) ?? {};
+    assert.deepEqual([isMaster, isAlone, groups?.flatMap(({ vips }) => vips)], [true, true, ['192.0.2.10']]);
   });
 
   it('knows that no other can serve its routed addresses while a drain goes on', () => {

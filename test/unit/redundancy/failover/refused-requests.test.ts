@@ -28,7 +28,7 @@ function master() {
 
 it('a refused renewal is repeated in the next second', () => {
   const { kernel, lifetimes } = master();
-  const renew = (nowMs: number) => lifetimes.renew([{ virtualRouterId: 1, isOwner: true, vips: [] }], nowMs);
+  const renew = (nowMs: number) => lifetimes.renew([{ virtualRouterId: 1, isMaster: true, vips: [] }], nowMs);
   renew(0);
   assert.throws(() => renew(3000), refusal);
   kernel.refuses = false;

@@ -63,7 +63,7 @@ class FakeDirector {
       clock: { monotonicMs: () => this.#nowMs },
       syncDaemons: { getTimeouts: () => ({ tcp: 1200, tcpFin: 120, udp: 300 }) },
       peers: { listen: (_, hear) => (this.#hear = hear), send: (bytes) => (this.isMember = bytes[3] !== 0) },
-      link: {
+      hostNetwork: {
         listProbeReplies: (asked) =>
           new Map(
             asked.filter((one) => this.running.includes(one.vip)).map((one) => [one, `MAC of ${one.vip}`]),

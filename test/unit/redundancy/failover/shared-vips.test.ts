@@ -77,7 +77,7 @@ function open(): SharedVips {
   };
   router = new VrrpRouter(keepalived as KeepalivedProcess, {
     configuration: defaultFailover(),
-    link: link as HostNetwork,
+    hostNetwork: link as HostNetwork,
     clock: time,
   });
   return new SharedVips(router, link as HostNetwork, { release: () => {} });

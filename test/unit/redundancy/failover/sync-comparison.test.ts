@@ -40,14 +40,14 @@ for (const [what, changes, isProblem] of situations)
     });
     const check = (round: number) =>
       backup.check(
-        [{ virtualRouterId, vips: [], isOwner: false }],
+        [{ virtualRouterId, vips: [], isMaster: false }],
         neighbours,
         () => [known],
         round * 10_000,
       );
     for (let round = 1; round <= rounds; round++) {
       sender.check(
-        [{ virtualRouterId: 77, vips: [], isOwner: true }],
+        [{ virtualRouterId: 77, vips: [], isMaster: true }],
         [],
         () => [{ active: open, inactive: 0 }],
         round * 10_000,

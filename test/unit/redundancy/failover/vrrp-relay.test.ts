@@ -3,7 +3,7 @@ import { beforeEach, describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { LvsError, parseIpAddress } from '#base';
 import { VrrpRelay } from '../../../../src/redundancy/failover/connections/vrrp-relay.ts';
-import type { RulesLink } from '../../../../src/redundancy/failover/connections/sync-filter.ts';
+import type { PacketRulesAccess } from '../../../../src/redundancy/failover/connections/sync-filter.ts';
 import { emptyPacketRules, type PacketRules, type VrrpRelayRoute } from '#host-network';
 
 const ip = parseIpAddress;
@@ -14,7 +14,7 @@ const rules: PacketRules = {
   sourceNat: [{ vip, protocol: 'TCP', port: 80, endPort: 80 }],
 };
 const others = ['192.0.2.1', '192.0.2.3'].map((text) => ({ vip: ip(text), device: 'eth0', announce: true }));
-const place = { neighbours: others, own: ip('192.0.2.2'), devices: ['eth0', 'eth1'] };
+const place = { neighbours: others, ownIp: ip('192.0.2.2'), devices: ['eth0', 'eth1'] };
 
 let host: PacketRules;
 let route: VrrpRelayRoute | undefined;
@@ -25,7 +25,7 @@ const errors: LvsError[] = [];
 let passing: VrrpRelay;
 
 function open(refuses = false, isDamaged = false): VrrpRelay {
-  const link: ConstructorParameters<typeof VrrpRelay>[0] & RulesLink = {
+  const link: ConstructorParameters<typeof VrrpRelay>[0] & PacketRulesAccess = {
     observePacketRules: () => (isDamaged ? undefined : host),
     observeVrrpRelay: () => host.passing,
     writePacketRules: (wanted) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { encodeResponse } from '../../../../src/redundancy/peers/greetings.ts';
+import { encodeResponse } from '../../../../src/redundancy/peers/challenges.ts';
 import { readMessageKind } from '../../../../src/redundancy/peers/message-kinds.ts';
 
 it("the relay's message and the shortest response share a tag, and are told apart", () => {

@@ -1,12 +1,13 @@
 /**
- * In each beat, a director sends a random challenge to each other one, which repeats it in its response. A response in
- * an envelope proves that the envelope's session is the current one, whatever the clocks say. Releases before 0.3.0
- * ignore both messages. Later versions may append fields.
+ * Every two seconds, a director sends a random challenge to each other one, which repeats it in its response. A
+ * response inside an authenticated `Envelope` proves that the envelope's session, which identifies one run of its
+ * sender, is the current one, whatever the clocks say. Releases before 0.3.0 ignore both messages. Later versions may
+ * append fields.
  *
  * ```
- * challenge  "LQ", nonce (12 bytes)
- * response   "LR", nonce (12), whether it has a key (1), length of its address (1), its address,
- *            number of sync sources (1), sync sources (4 each)
+ * challenge "LQ", nonce (12 bytes)
+ * response "LR", nonce (12), whether it has a key (1), length of its address (1), its address,
+ * number of sync sources (1), sync sources (4 each)
  * ```
  */
 import { ipFromBytes, ipToBytes, type IpAddress } from '#base';
