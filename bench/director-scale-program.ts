@@ -83,7 +83,7 @@ function openDirector(): { source: ManifestSource; agent: DirectorAgent; lastGoo
   const agent = new DirectorAgent({
     ...common,
     source,
-    host: new Host({ ...common, client, link: rememberingLink(), readTableFingerprint: () => '0' }),
+    host: new Host({ ...common, client, hostNetwork: rememberingLink(), readTableFingerprint: () => '0' }),
     ledgerStore,
     lastGood,
     tableStore: openTableStore({ ...common, origin: 'bench' }, 'auto'),

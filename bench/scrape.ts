@@ -11,7 +11,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseIpAddress } from '#base';
 import type { HealthStats } from '../src/director/health/director-health.ts';
 import {
-  ownMetrics,
+  baseDirectorMetrics,
   provideDirectorMetrics,
   type DirectorMetrics,
 } from '../src/director/endpoint/director-metrics.ts';
@@ -41,7 +41,7 @@ const clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() }
 
 /** @returns a table for people */
 export async function benchmarkScrape({ services, realServers, rounds }: ScrapeOptions): Promise<string> {
-  const metrics: DirectorMetrics = new Metrics(ownMetrics);
+  const metrics: DirectorMetrics = new Metrics(baseDirectorMetrics);
   const director = directorAt(services, realServers);
   provideDirectorMetrics(metrics, { clock, director: () => director, isReady: () => true });
   const endpoint = await openProcessEndpoint({

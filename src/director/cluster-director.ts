@@ -8,7 +8,7 @@ import {
   type ClusterMetrics,
 } from '#cluster';
 import { CheckReferences } from './health/check-references.ts';
-import { referencesOfCluster } from './health/reference-store.ts';
+import { createClusterReferenceStore } from './health/reference-store.ts';
 import { cleanUpLocked } from './loop/clean-up.ts';
 import { WatchProblemLog } from './source/cluster-health.ts';
 import { clusterKindList, watchClusterKinds, type ClusterKinds } from './source/cluster-kinds.ts';
@@ -67,12 +67,14 @@ export class ClusterDirector {
   readonly #options: ClusterDirectorOptions;
   readonly #kinds: ClusterKinds;
   readonly #source: KubeSource;
+  /** Writes this director's status to its Director object in the cluster. */
   readonly #directorObject: DirectorObject;
   #peerSecret: PeerSecret | undefined;
   #state: State = { kind: 'idle' };
   /** The state transition in progress. The next one waits for it. */
   #transition: Promise<void> = Promise.resolve();
   #identity: DirectorIdentity | undefined;
+  /** For each kind, the resource version up to which the kernel matches the objects, as last reported. */
   #programmedThrough: ReportInput['programmedThrough'] = {};
   #report: DirectorReport | undefined;
   #cancelRetry: (() => void) | undefined;
@@ -94,6 +96,7 @@ export class ClusterDirector {
         this.#source.noteHealth();
       },
     });
+    // The watch of the Director object that represents this node.
     const ownDirector = watchOwnDirector({
       connection,
       nodeName,
@@ -240,7 +243,7 @@ export class ClusterDirector {
   async #serve(): Promise<void> {
     const { logger, stateDirectory, version, nodeName, endpoint, connection, timers } = this.#options;
     const { client, random } = connection;
-    const secrets = referencesOfCluster(client);
+    const secrets = createClusterReferenceStore(client);
     const references = new CheckReferences({
       store: secrets,
       random,
@@ -282,6 +285,9 @@ export class ClusterDirector {
     return this.#peerSecret;
   }
 
+  /**
+   * Stops serving, and removes this director's VIPs and services from the kernel, because the node has lost its label.
+   */
   async #retire(): Promise<void> {
     const { logger, nodeName, clock } = this.#options;
     if (this.#state.kind === 'retired' && this.#state.isClean) return;

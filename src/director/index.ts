@@ -9,7 +9,7 @@
 export { describeHashRemedy, nearlyFullShare } from './evidence/capacity.ts';
 export { recommendConntrackLimit } from './host/conntrack-limit.ts';
 export { computeUplinks } from './host/facts.ts';
-export { backendOf } from './host/open-host.ts';
+export { iptablesBackendOf } from './host/open-host.ts';
 export { findSettingProblems } from './host/settings-monitor.ts';
 export { extendHistory, noHistory } from './host/uplink-history.ts';
 export { cleanUp } from './loop/clean-up.ts';

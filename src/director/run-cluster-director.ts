@@ -6,7 +6,7 @@ import { acquireDirectorLock } from '#restart';
 import { Metrics, clusterMetrics } from '#metrics';
 import { ClusterDirector } from './cluster-director.ts';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
-import { ownMetrics } from './endpoint/director-metrics.ts';
+import { baseDirectorMetrics } from './endpoint/director-metrics.ts';
 import type { RunningDirector } from './run-director.ts';
 import type { SecretName } from './source/peer-secret.ts';
 import type { DirectorOptions } from './loop/active-director.ts';
@@ -46,7 +46,7 @@ export async function runClusterDirector(givenOptions: RunClusterDirectorOptions
   const { directors: _, ...failover } = givenOptions.configuration.failover ?? defaultFailover();
   const options = { ...givenOptions, configuration: { ...givenOptions.configuration, failover } };
   const { credentials, clock, timers, random, version } = options;
-  const metrics = new Metrics({ ...ownMetrics, ...clusterMetrics });
+  const metrics = new Metrics({ ...baseDirectorMetrics, ...clusterMetrics });
   const connection = connectCluster({
     ...credentials,
     onResponse: countResponses(metrics),

@@ -8,9 +8,9 @@ import { Metrics } from '#metrics';
 import type { ConnectionQuery, StatsQuery } from '#overview';
 import type { WeightsExplanation } from '#weight-pools';
 import { openDirectorEndpoint } from './endpoint/director-endpoint.ts';
-import { ownMetrics, type DirectorMetrics } from './endpoint/director-metrics.ts';
+import { baseDirectorMetrics, type DirectorMetrics } from './endpoint/director-metrics.ts';
 import { CheckReferences } from './health/check-references.ts';
-import { referencesOfFolder } from './health/reference-store.ts';
+import { createFolderReferenceStore } from './health/reference-store.ts';
 import { LastGoodStore } from './state/last-good.ts';
 import { ConfigurationMonitor } from './source/configuration-monitor.ts';
 import { ManifestSource } from './source/manifest-source.ts';
@@ -19,7 +19,7 @@ import { describeState } from './status/director-state.ts';
 import type { DirectorCondition, PeerReport } from './status/director-status.ts';
 import { PeerRoles } from './status/peer-roles.ts';
 import { openActiveDirector, type DirectorOptions, type ActiveDirector } from './loop/active-director.ts';
-import { listUnserved, warnOfSuccessors } from './status/successors.ts';
+import { listUnservedObjects, warnOfUnfitPeers } from './status/successors.ts';
 
 export interface RunDirectorOptions extends DirectorOptions {
   readonly manifestFolder: string;
@@ -44,9 +44,9 @@ export interface RunningDirector {
     /** Begins a maintenance, or ends it with undefined. The ledger keeps it for later processes. */
     setMaintenance(maintenance: DirectorMaintenance | undefined): void;
     conditions(): readonly DirectorCondition[];
-    /** Whether the VIPs can move, and another director says that it can take them. */
+    /** Whether the VIPs can move, and another director says that it can take them over. */
     hasSuccessor(): boolean;
-    /** Says what clients would lose if the others took over now. */
+    /** Returns warnings about what clients would lose if the other directors took over now. */
     warnBeforeDrain(): readonly string[];
     /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
     explainWeights(key: string): WeightsExplanation | undefined;
@@ -65,7 +65,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
   requireDirectors(configuration);
   const lock = await acquireDirectorLock(options);
   let active: ActiveDirector | undefined;
-  const metrics: DirectorMetrics = new Metrics(ownMetrics);
+  const metrics: DirectorMetrics = new Metrics(baseDirectorMetrics);
   const endpoint =
     listen === undefined
       ? undefined
@@ -94,7 +94,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
       timers: options.timers,
       logger,
     });
-    const secrets = referencesOfFolder(options.configuration.certificateFolder);
+    const secrets = createFolderReferenceStore(options.configuration.certificateFolder);
     const references = new CheckReferences({
       store: secrets,
       timers: options.timers,
@@ -171,7 +171,10 @@ export function requireDirectors({ failover }: DirectorConfiguration): readonly 
   });
 }
 
-/** Watch the other directors and the configuration file. Their results appear only in the status. */
+/**
+ * Monitors of the other directors' roles, and of edits to the configuration file. Their results appear only in the
+ * status.
+ */
 interface StandaloneWatches {
   readonly roles?: PeerRoles | undefined;
   readonly edits?: ConfigurationMonitor | undefined;
@@ -189,7 +192,7 @@ function openWatches(
     const { conditions, lastReconcile } = director.snapshot();
     const { state, reason, role, rankReason } = describeState(conditions);
     const addresses = lastReconcile?.failover?.groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : []));
-    const unserved = listUnserved(lastReconcile).slice(0, 4);
+    const unserved = listUnservedObjects(lastReconcile).slice(0, 4);
     return {
       name: hostname(),
       version,
@@ -219,10 +222,11 @@ function warnBeforeDrain(
 ): readonly string[] {
   return [
     ...(peers?.listManifestDifferences() ?? []).map(({ reason, message }) => `${reason}: ${message}`),
-    ...warnOfSuccessors(roles?.current.peers ?? [], director.snapshot().lastReconcile),
+    ...warnOfUnfitPeers(roles?.current.peers ?? [], director.snapshot().lastReconcile),
   ];
 }
 
+/** Whether this director has VIPs that another could take: by BGP, or by VRRP, which the condition `Owner` reports. */
 function hasMovableVips(director: ActiveDirector): boolean {
   return director.hasRoutedVips || director.snapshot().conditions.some(({ type }) => type === 'Owner');
 }

@@ -18,7 +18,7 @@ import {
   type ClusterConnection,
 } from '#cluster';
 import { CheckReferences } from '../../src/director/health/check-references.ts';
-import { referencesOfCluster } from '../../src/director/health/reference-store.ts';
+import { createClusterReferenceStore } from '../../src/director/health/reference-store.ts';
 import { clusterKindList, watchClusterKinds } from '../../src/director/source/cluster-kinds.ts';
 import { DirectorObject } from '../../src/director/status/director-object.ts';
 import { watchOwnDirector } from '../../src/director/source/own-director.ts';
@@ -319,7 +319,7 @@ onRealServer(
         data: { 'ca.crt': pair.cert },
       });
       const references = new CheckReferences({
-        store: referencesOfCluster(connection.client),
+        store: createClusterReferenceStore(connection.client),
         timers: { after: (delayMs, callback) => systemTimers.after(Math.min(delayMs, 200), callback) },
         random: Math.random,
         logger: new RecordingLogger(),

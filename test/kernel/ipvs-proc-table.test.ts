@@ -115,7 +115,7 @@ describe('the fingerprint of /proc/net/ip_vs', () => {
       client.apply(operations);
       const is = client.observeTable();
       const keys = new Set([...was.keys(), ...is.keys()]);
-      const changes = [...keys].map((key) => ({ was: was.get(key), is: is.get(key) }));
+      const changes = [...keys].map((key) => ({ before: was.get(key), after: is.get(key) }));
       predicted = predictTableFingerprint(predicted, changes) ?? 'unknown';
       assert.equal(predicted, fingerprint());
       was = is;

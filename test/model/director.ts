@@ -43,7 +43,7 @@ export class DirectorProcess {
   #published: object | undefined;
 
   constructor({ world, machine, stateDirectory, peers, openSource, probe, reach, log }: DirectorOptions) {
-    const { files, link, ipvs } = machine;
+    const { files, link: hostNetwork, ipvs } = machine;
     const levels = ['debug', 'info', 'warn', 'error'].map((level) => [level, log.bind(undefined, level)]);
     const logger = Object.fromEntries(levels);
     const configuration = configure(world);
@@ -53,11 +53,17 @@ export class DirectorProcess {
       new Failover({
         ...common,
         configuration: configuration.failover,
-        hostNetwork: link,
+        hostNetwork,
         syncDaemons: ipvs.client,
       });
     // Without a fingerprint, the director reads the whole table at each drift check.
-    const host = new Host({ ...common, client: ipvs.client, link, failover, readTableFingerprint: ignore });
+    const host = new Host({
+      ...common,
+      client: ipvs.client,
+      hostNetwork,
+      failover,
+      readTableFingerprint: ignore,
+    });
     const lastGood = {
       load: () => files.lastGood ?? { resources: noObjects },
       saveSoon: ({ accepted, view: { realServerSlices }, cluster }) =>

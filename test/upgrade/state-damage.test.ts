@@ -33,7 +33,7 @@ const files: Readonly<Record<string, { readonly owner: Open; readonly reader?: O
   },
   'last-good.json': {
     owner: (state, logger) => new LastGoodStore(state, logger).load(),
-    reader: (state, logger) => new LastGoodStore(state, logger, { keepAside: false }).load(),
+    reader: (state, logger) => new LastGoodStore(state, logger, { renamesUnreadable: false }).load(),
   },
   'status.json': { owner: (state, logger) => new StatusFile(state, logger, clock), reader: showStatus },
   'switch/last-good.json': {

@@ -1,4 +1,4 @@
-import { backendOf, otherFirewall } from '#director';
+import { iptablesBackendOf, otherFirewall } from '#director';
 import { inspectIptables, warnOfUnreadableTable, type NetfilterBackend } from '#host-network';
 import { checkFirewall } from './check-firewall.ts';
 import { modulesNotFound } from './check-kernel.ts';
@@ -22,7 +22,7 @@ export function checkIptables(context: CheckContext): readonly CheckOutcome[] {
   const { configuration } = context;
   if (configuration.netfilter === 'Off') return [ok('The configuration turns iptables rules off.')];
   const inspection = inspectIptables(
-    backendOf(configuration),
+    iptablesBackendOf(configuration),
     // Without modprobe, as in a container, a built-in nf_tables is unknown.
     ['loaded', 'unknown'].includes(findModule('nf_tables')),
   );

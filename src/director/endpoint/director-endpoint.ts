@@ -25,6 +25,7 @@ export interface DirectorEndpointOptions {
   readonly isReady: () => boolean;
   readonly metrics: DirectorMetrics;
   readonly version: string;
+  /** TLS and access control. Without it, the server speaks plain HTTP to anybody. */
   readonly guard?: EndpointGuard | undefined;
 }
 
@@ -46,7 +47,7 @@ export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<
     liveness: () => [checkReconcileProgress(options)],
     // Only the director's own readiness depends on BGP. A router that probes the readiness of one service uses a static
     // route, and needs no BGP session.
-    readiness: () => [...readiness(), ...ifFailing('bgp', director()?.fitness?.unrouted)],
+    readiness: () => [...readiness(), ...ifFailing('bgp', director()?.fitness?.bgpProblem)],
     readinessOf: (object) => [...readiness(), checkRealServers(director(), object)],
     pages: [['/v1/counters', countersPage(nodeName, () => director()?.readCounters())]],
   });

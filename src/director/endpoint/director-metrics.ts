@@ -16,15 +16,15 @@ import { vipsByMark } from '#plan';
 import { readConntrack } from '#runtime';
 import { provideHealthMetrics, serviceLabels } from './health-metrics.ts';
 import type { DirectorReadings, DirectorSnapshot } from './director-readings.ts';
-import { countForeign } from '../status/status-reporter.ts';
+import { countForeignServices } from '../status/status-reporter.ts';
 import { collectProblems, countRealServers, type ReconcileResult } from '../status/status-parts.ts';
 import { EventLoopYield } from '../host/event-loop-yield.ts';
 import type { ServiceTraffic } from './traffic-reader.ts';
 
 /** The metrics that every director exports, with or without a cluster. */
-export const ownMetrics = { ...directorMetrics, ...healthMetrics, ...processMetrics };
+export const baseDirectorMetrics = { ...directorMetrics, ...healthMetrics, ...processMetrics };
 
-export type DirectorMetrics = Metrics<typeof ownMetrics>;
+export type DirectorMetrics = Metrics<typeof baseDirectorMetrics>;
 
 export interface DirectorMetricsSource {
   readonly clock: Clock;
@@ -42,21 +42,24 @@ export function provideDirectorMetrics(metrics: DirectorMetrics, source: Directo
     return lastMs === undefined ? undefined : (clock.wallMs() - (clock.monotonicMs() - lastMs)) / 1000;
   });
   metrics.provideValue('lvs_director_connection_table_buckets', () => director()?.kernel.connectionTableSize);
-  provideReconcile(metrics, director);
-  provideEvidence(metrics, director);
-  provideLoadFaults(metrics, director);
-  provideBgp(metrics, director);
-  provideHost(metrics, director);
-  provideTraffic(metrics, director, clock);
+  provideReconcileMetrics(metrics, director);
+  provideEvidenceMetrics(metrics, director);
+  provideLoadFaultMetrics(metrics, director);
+  provideBgpMetrics(metrics, director);
+  provideHostMetrics(metrics, director);
+  provideTrafficMetrics(metrics, director, clock);
   provideHealthMetrics(metrics, () => director()?.readHealth());
 }
 
-function provideReconcile(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
+function provideReconcileMetrics(
+  metrics: DirectorMetrics,
+  director: DirectorMetricsSource['director'],
+): void {
   let snapshot: DirectorSnapshot | undefined;
   metrics.prepare(() => {
     snapshot = director()?.snapshot();
   });
-  const ofReconcile = (value: (reconcile: ReconcileResult) => number) => (): number | undefined =>
+  const fromLastReconcile = (value: (reconcile: ReconcileResult) => number) => (): number | undefined =>
     snapshot?.lastReconcile === undefined ? undefined : value(snapshot.lastReconcile);
   metrics.provide('lvs_director_condition', () =>
     (snapshot?.conditions ?? []).map(({ type, status }) => [{ type }, status === 'True' ? 1 : 0]),
@@ -76,27 +79,28 @@ function provideReconcile(metrics: DirectorMetrics, director: DirectorMetricsSou
   });
   metrics.provideValue(
     'lvs_director_virtual_services',
-    ofReconcile(({ desired }) => desired.accepted.virtualServices.length),
+    fromLastReconcile(({ desired }) => desired.accepted.virtualServices.length),
   );
   metrics.provideValue(
     'lvs_director_ipvs_services',
-    ofReconcile(({ desired }) => desired.services.size),
+    fromLastReconcile(({ desired }) => desired.services.size),
   );
   metrics.provideValue(
     'lvs_director_ipvs_real_servers',
-    ofReconcile(({ desired }) => countRealServers(desired)),
+    fromLastReconcile(({ desired }) => countRealServers(desired)),
   );
   metrics.provideValue(
     'lvs_director_foreign_services',
-    ofReconcile(({ host }) => countForeign(host)),
+    fromLastReconcile(({ host }) => countForeignServices(host)),
   );
   metrics.provideValue(
     'lvs_director_vips',
-    ofReconcile(({ desired }) => new Set(desired.vips.map(({ vip }) => vip)).size),
+    fromLastReconcile(({ desired }) => new Set(desired.vips.map(({ vip }) => vip)).size),
   );
+  // Objects that are missing from the source, and are kept until a second read confirms their removal.
   metrics.provideValue(
     'lvs_director_held_removals',
-    ofReconcile(({ view }) => view.heldRemovals),
+    fromLastReconcile(({ view }) => view.heldRemovals),
   );
   metrics.provide('lvs_director_contested_vips', () =>
     snapshot?.lastReconcile === undefined
@@ -113,7 +117,7 @@ function provideReconcile(metrics: DirectorMetrics, director: DirectorMetricsSou
   );
 }
 
-function provideBgp(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
+function provideBgpMetrics(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
   const sessions = () => director()?.snapshot().lastReconcile?.bgp?.sessions ?? [];
   metrics.provide('lvs_director_bgp_session_up', () =>
     sessions().map(({ peer, state }) => [{ peer }, Number(state === 'Established')]),
@@ -123,15 +127,19 @@ function provideBgp(metrics: DirectorMetrics, director: DirectorMetricsSource['d
   );
 }
 
-function provideLoadFaults(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
+function provideLoadFaultMetrics(
+  metrics: DirectorMetrics,
+  director: DirectorMetricsSource['director'],
+): void {
   metrics.provideSeries('lvs_director_load_source_failing', function* () {
     for (const [key, { reason }] of director()?.snapshot().loadFaults ?? [])
       yield [labels({ virtual_service: key, reason }), 1];
   });
 }
 
-function provideEvidence(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
+function provideEvidenceMetrics(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
   const evidence = () => director()?.snapshot().lastReconcile?.evidence;
+  // A fault that one banned client may explain (`mayBeBan`) is left out, so that it raises no alert.
   metrics.provideSeries('lvs_director_real_server_clients_failing', function* () {
     for (const { object, service, realServer, reason, extent } of evidence()?.servers ?? [])
       if (extent?.mayBeBan !== true)
@@ -178,10 +186,11 @@ function countBy<Name extends string>(
   return [...counts].map(([kind, count]) => [{ [name]: kind } as Record<Name, string>, count] as const);
 }
 
-function provideHost(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
+function provideHostMetrics(metrics: DirectorMetrics, director: DirectorMetricsSource['director']): void {
   const counters = () => director()?.snapshot().host;
   metrics.provideValue('lvs_director_netlink_requests_total', () => counters()?.netlink.requests);
   metrics.provideValue('lvs_director_table_reads_total', () => counters()?.tableReads);
+  // Whether IPVS drops connections and packets because memory is short (its defence strategies).
   metrics.provideValue('lvs_director_defending', () => {
     const isDefending = counters()?.isDefending;
     return isDefending === undefined ? undefined : Number(isDefending);
@@ -193,17 +202,17 @@ function provideHost(metrics: DirectorMetrics, director: DirectorMetricsSource['
 }
 
 interface LabelledService {
-  readonly text: LabelText<ServiceLabel>;
+  readonly labelText: LabelText<ServiceLabel>;
   readonly service: ServiceTraffic;
 }
 
 interface LabelledRealServer {
-  readonly text: LabelText<RealServerLabel>;
+  readonly labelText: LabelText<RealServerLabel>;
   readonly realServer: ObservedRealServer;
 }
 
 /** Reads the kernel's counters and builds the labels once per scrape. */
-function provideTraffic(
+function provideTrafficMetrics(
   metrics: DirectorMetrics,
   director: DirectorMetricsSource['director'],
   clock: Clock,
@@ -218,10 +227,10 @@ function provideTraffic(
     const labelled = { services: [] as LabelledService[], realServers: [] as LabelledRealServer[] };
     const eventLoop = new EventLoopYield(clock);
     for (const service of traffic?.services ?? []) {
-      const text = serviceLabels(service.owner, service.name);
-      labelled.services.push({ text, service });
+      const labelText = serviceLabels(service.owner, service.name);
+      labelled.services.push({ labelText, service });
       for (const [name, realServer] of service.realServers)
-        labelled.realServers.push({ text: withLabels(text, { real_server: name }), realServer });
+        labelled.realServers.push({ labelText: withLabels(labelText, { real_server: name }), realServer });
       await eventLoop.yieldWhenDue();
     }
     ({ services, realServers } = labelled);
@@ -232,22 +241,22 @@ function provideTraffic(
       services.map(({ service }) => service),
     ),
   );
-  const ofServices = function* (value: (stats: TrafficStats) => bigint): Series<ServiceLabel> {
-    for (const { text, service } of services)
-      if (service.stats !== undefined) yield [text, value(service.stats)];
+  const serviceStatsSeries = function* (value: (stats: TrafficStats) => bigint): Series<ServiceLabel> {
+    for (const { labelText, service } of services)
+      if (service.stats !== undefined) yield [labelText, value(service.stats)];
   };
-  const ofStats = function* (value: (stats: TrafficStats) => bigint): Series<RealServerLabel> {
-    for (const { text, realServer } of realServers)
-      if (realServer.stats !== undefined) yield [text, value(realServer.stats)];
+  const serverStatsSeries = function* (value: (stats: TrafficStats) => bigint): Series<RealServerLabel> {
+    for (const { labelText, realServer } of realServers)
+      if (realServer.stats !== undefined) yield [labelText, value(realServer.stats)];
   };
-  const ofRealServers = function* (
+  const serverSeries = function* (
     value: (realServer: ObservedRealServer) => number,
   ): Series<RealServerLabel> {
-    for (const { text, realServer } of realServers) yield [text, value(realServer)];
+    for (const { labelText, realServer } of realServers) yield [labelText, value(realServer)];
   };
   for (const [name, value] of statistics) {
-    metrics.provideSeries(`lvs_director_virtual_service_${name}_total`, () => ofServices(value));
-    metrics.provideSeries(`lvs_director_real_server_${name}_total`, () => ofStats(value));
+    metrics.provideSeries(`lvs_director_virtual_service_${name}_total`, () => serviceStatsSeries(value));
+    metrics.provideSeries(`lvs_director_real_server_${name}_total`, () => serverStatsSeries(value));
   }
   metrics.provideValue('lvs_director_connection_table_bytes', () => {
     if (director() === undefined) return undefined;
@@ -262,14 +271,12 @@ function provideTraffic(
     for (const service of services) yield* countStates(service);
   });
   metrics.provideSeries('lvs_director_real_server_active_connections', () =>
-    ofRealServers(({ connections }) => connections.active),
+    serverSeries(({ connections }) => connections.active),
   );
   metrics.provideSeries('lvs_director_real_server_inactive_connections', () =>
-    ofRealServers(({ connections }) => connections.inactive),
+    serverSeries(({ connections }) => connections.inactive),
   );
-  metrics.provideSeries('lvs_director_real_server_weight', () =>
-    ofRealServers(({ config }) => config.weight),
-  );
+  metrics.provideSeries('lvs_director_real_server_weight', () => serverSeries(({ config }) => config.weight));
 }
 
 /** Counts active connections per VRRP instance, including those synchronized from another director. */
@@ -284,9 +291,9 @@ function countByVrrpInstance(
   for (const { key, realServers } of services) {
     const [vip] = key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []);
     if (vip === undefined) continue;
-    let open = connections.get(vip) ?? 0;
-    for (const realServer of realServers.values()) open += realServer.connections.active;
-    connections.set(vip, open);
+    let openConnections = connections.get(vip) ?? 0;
+    for (const realServer of realServers.values()) openConnections += realServer.connections.active;
+    connections.set(vip, openConnections);
   }
   return groups.map(({ virtualRouterId, vips }) => [
     { network, virtual_router: String(virtualRouterId) },
@@ -305,11 +312,11 @@ const statistics = [
   ['outgoing_bytes', (stats: TrafficStats) => stats.bytesOut],
 ] as const;
 
-function countStates({ text, service }: LabelledService): Series<ServiceLabel | 'state'> {
+function countStates({ labelText, service }: LabelledService): Series<ServiceLabel | 'state'> {
   const all = [...service.realServers.values()];
   const serving = all.filter(({ config }) => config.weight > 0).length;
   return [
-    [withLabels(text, { state: 'serving' }), serving],
-    [withLabels(text, { state: 'quiesced' }), all.length - serving],
+    [withLabels(labelText, { state: 'serving' }), serving],
+    [withLabels(labelText, { state: 'quiesced' }), all.length - serving],
   ];
 }

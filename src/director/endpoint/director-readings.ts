@@ -15,7 +15,7 @@ export interface DirectorReadings {
   readonly lastReconcileMs: number | undefined;
   /** Whether a reconcile of the complete desired state has ever succeeded. */
   readonly hasReconciledFully: boolean;
-  /** The current maintenance, or undefined if the director accepts new clients. */
+  /** The maintenance that a user has requested to drain this director, or undefined if it accepts new clients. */
   readonly maintenance: Maintenance | undefined;
   /** The decision on this director's fitness, or undefined before the first reconcile. */
   readonly fitness: FitnessDecision | undefined;
@@ -41,6 +41,9 @@ export interface DirectorSnapshot {
   readonly conditions: readonly DirectorCondition[];
   readonly host: HostCounters;
   readonly ledgerWrites: number;
-  /** What is wrong with the sources of load, by VirtualService. Absent in a cluster. */
+  /**
+   * What is wrong with the sources of the load figures from which weights are computed, by VirtualService. Absent in a
+   * cluster.
+   */
   readonly loadFaults?: ReadonlyMap<string, Problem> | undefined;
 }

@@ -110,18 +110,18 @@ const states = ['up', 'down', 'new', 'flapping', 'held', 'standby'] as const;
 type ServerState = (typeof states)[number];
 
 function provideServices(metrics: HealthMetrics, readStats: ReadStats): void {
-  const ofServices = function* (value: (health: ServiceHealth) => boolean): Series<ServiceLabel> {
+  const flagSeries = function* (value: (health: ServiceHealth) => boolean): Series<ServiceLabel> {
     for (const [key, health] of readStats()?.memory.services ?? [])
       yield [serviceLabels(health.base.owner, key), value(health) ? 1 : 0];
   };
   metrics.provideSeries('lvs_director_virtual_service_quorum_lost', () =>
-    ofServices(({ counts, isQuorumMet }) => counts.total > 0 && !isQuorumMet),
+    flagSeries(({ counts, isQuorumMet }) => counts.total > 0 && !isQuorumMet),
   );
   metrics.provideSeries('lvs_director_virtual_service_sorry_serving', () =>
-    ofServices(({ isSorryServing }) => isSorryServing),
+    flagSeries(({ isSorryServing }) => isSorryServing),
   );
   metrics.provideSeries('lvs_director_virtual_service_health_ignored', () =>
-    ofServices(({ isPanicking }) => isPanicking),
+    flagSeries(({ isPanicking }) => isPanicking),
   );
   metrics.provideSeries('lvs_director_virtual_service_checked_real_servers', function* () {
     for (const [key, health] of readStats()?.memory.services ?? []) {
@@ -155,27 +155,28 @@ function stateOf(
 }
 
 interface LabelledServer {
-  /** Builds the labels lazily, because most servers have no certificate and need none. */
-  readonly text: () => LabelText<RealServerLabel>;
+  /** Builds the labels lazily, because some metrics, such as the expiry of a certificate, skip most servers. */
+  readonly buildLabels: () => LabelText<RealServerLabel>;
   readonly entry: string;
   readonly health: ServerHealth;
 }
 
 function* listServers(stats: HealthStats | undefined): Generator<LabelledServer> {
   for (const [key, { base, servers }] of stats?.memory.services ?? []) {
-    const ofService = serviceLabels(base.owner, key);
+    const serviceLabelText = serviceLabels(base.owner, key);
     for (const [serverKey, { check }] of base.realServers) {
       const health = servers.get(serverKey);
       if (check === undefined || health === undefined) continue;
-      const text = () => withLabels(ofService, { real_server: serverKey });
-      yield { text, entry: formatEntry(key, serverKey), health };
+      const buildLabels = () => withLabels(serviceLabelText, { real_server: serverKey });
+      yield { buildLabels, entry: formatEntry(key, serverKey), health };
     }
   }
 }
 
 function provideServers(metrics: HealthMetrics, readStats: ReadStats): void {
   metrics.provideSeries('lvs_director_real_server_up', function* () {
-    for (const { text, health } of listServers(readStats())) yield [text(), health.isUp ? 1 : 0];
+    for (const { buildLabels, health } of listServers(readStats()))
+      yield [buildLabels(), health.isUp ? 1 : 0];
   });
   metrics.provideSeries('lvs_director_real_server_refusing', function* () {
     for (const [key, { owner, realServers }] of readStats()?.refusing ?? [])
@@ -184,16 +185,16 @@ function provideServers(metrics: HealthMetrics, readStats: ReadStats): void {
   });
   metrics.provideSeries('lvs_director_real_server_probe_age_seconds', function* () {
     const stats = readStats();
-    for (const { text, entry } of listServers(stats)) {
+    for (const { buildLabels, entry } of listServers(stats)) {
       const record = stats?.recordOf(entry);
-      if (record !== undefined) yield [text(), Math.round(record.ageMs) / 1000];
+      if (record !== undefined) yield [buildLabels(), Math.round(record.ageMs) / 1000];
     }
   });
   metrics.provideSeries('lvs_director_real_server_certificate_expiry_timestamp_seconds', function* () {
     const stats = readStats();
-    for (const { text, entry } of listServers(stats)) {
+    for (const { buildLabels, entry } of listServers(stats)) {
       const endsMs = stats?.recordOf(entry)?.certificateEndsMs;
-      if (endsMs !== undefined) yield [text(), Math.round(endsMs / 1000)];
+      if (endsMs !== undefined) yield [buildLabels(), Math.round(endsMs / 1000)];
     }
   });
 }

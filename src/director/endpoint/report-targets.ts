@@ -4,7 +4,7 @@ import type { ReportTarget } from '#load-sources';
 import type { DesiredState } from '#plan';
 
 const defaultPath = '/load';
-const none: readonly ReportTarget[] = [];
+const noTargets: readonly ReportTarget[] = [];
 const targetsOf = memoize(computeTargets);
 
 /**
@@ -13,7 +13,7 @@ const targetsOf = memoize(computeTargets);
  * state is unchanged.
  */
 export function listReportTargets(desired: DesiredState | undefined): readonly ReportTarget[] {
-  return desired === undefined ? none : targetsOf(desired);
+  return desired === undefined ? noTargets : targetsOf(desired);
 }
 
 function computeTargets({ services, accepted }: DesiredState): readonly ReportTarget[] {
@@ -21,19 +21,21 @@ function computeTargets({ services, accepted }: DesiredState): readonly ReportTa
   for (const resource of accepted.virtualServices) {
     const metrics = metricsOf(resource.spec.weightPolicy);
     if (metrics?.source !== 'Endpoint' || metrics.endpoint === undefined) continue;
-    // The ports in `controlPorts` must not be polled. Validation rejects them, so only an object from an earlier
-    // release can name one, and the plan reports a warning for it.
+    // The management ports of nodes (`controlPorts`), such as those of sshd and the kubelet, must not be polled.
+    // Validation rejects them, so only an object from an earlier release can name one, and the plan reports a warning
+    // for it.
     if (controlPorts.includes(metrics.endpoint.port)) continue;
     const { namespace = 'default', name } = objectRefOf(resource);
     endpointsByService.set(objectKey({ namespace, name }), metrics.endpoint);
   }
-  if (endpointsByService.size === 0) return none;
+  if (endpointsByService.size === 0) return noTargets;
   const targets = new Map<string, ReportTarget>();
   for (const { owner, isForProbes, realServers } of services.values()) {
     const virtualService = objectKey({ namespace: owner.namespace ?? 'default', name: owner.name });
     const endpoint = endpointsByService.get(virtualService);
     if (endpoint === undefined || isForProbes === true) continue;
     for (const { key, intent, isSorry, refuses } of realServers.values()) {
+      // An entry with `refuses` is no server: the director itself rejects its clients.
       if (intent !== 'Serving' || isSorry || refuses) continue;
       targets.set(`${virtualService} ${key.rip}`, {
         virtualService,

@@ -3,7 +3,7 @@ import type { ConntrackReading } from '#runtime';
 import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { ConntrackLimit } from '../host/conntrack-limit.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
-import { fewConnections, findBusiestSourcePorts, findShortages, type TableUse } from './capacity.ts';
+import { minConnectionsToCount, findBusiestSourcePorts, findShortages, type TableUse } from './capacity.ts';
 import type { Evidence } from './evidence.ts';
 import type { ServiceIndex } from './service-index.ts';
 
@@ -22,7 +22,7 @@ const countIntervalMs = 30_000;
  */
 export class CapacityWatch {
   readonly #options: CapacityWatchOptions;
-  #counted: Pick<TableUse, 'connections' | 'hashBits' | 'sourcePorts'> = {
+  #lastCount: Pick<TableUse, 'connections' | 'hashBits' | 'sourcePorts'> = {
     connections: 0,
     hashBits: undefined,
     sourcePorts: undefined,
@@ -39,19 +39,22 @@ export class CapacityWatch {
     const recommendedLimit =
       conntrack !== undefined && index.desired.services.size > 0 ? conntrackLimit.raiseIfLow() : undefined;
     // An upper bound: there cannot be more open connections than IPVS has accepted in total.
-    const maxConnections = Math.max(this.#counted.connections, readTotalConnections(files.readStats() ?? ''));
-    if (maxConnections >= fewConnections && nowMs - this.#countedMs >= countIntervalMs) {
+    const maxConnections = Math.max(
+      this.#lastCount.connections,
+      readTotalConnections(files.readStats() ?? ''),
+    );
+    if (maxConnections >= minConnectionsToCount && nowMs - this.#countedMs >= countIntervalMs) {
       this.#countedMs = nowMs;
       const counts = traffic.readConnections() ?? new Map<string, never>();
-      this.#counted = {
+      this.#lastCount = {
         connections: [...counts.values()].reduce((sum, { active, inactive }) => sum + active + inactive, 0),
         hashBits: readHashBits(),
         sourcePorts: findBusiestSourcePorts(index, counts, traffic),
       };
     }
     return {
-      shortages: findShortages({ ...this.#counted, conntrack, recommendedLimit }),
-      sourcePortShare: this.#counted.sourcePorts?.share ?? 0,
+      shortages: findShortages({ ...this.#lastCount, conntrack, recommendedLimit }),
+      sourcePortShare: this.#lastCount.sourcePorts?.share ?? 0,
     };
   }
 }

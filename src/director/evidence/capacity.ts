@@ -24,14 +24,15 @@ export interface TableUse {
   readonly recommendedLimit: number | undefined;
   readonly sourcePorts: SourcePortUse | undefined;
   readonly connections: number;
+  /** The `conn_tab_bits` of IPVS, whose hash table has 2 to this power buckets. */
   readonly hashBits: number | undefined;
 }
 
 /** The share from which a table counts as nearly full. The Prometheus alerts use the same threshold. */
 export const nearlyFullShare = 0.8;
 const connectionsPerBucket = 8;
-/** Fewer connections than this use less than a hundredth of the source ports. */
-export const fewConnections = 600;
+/** Fewer connections than this use less than a hundredth of the source ports, so they are not worth counting. */
+export const minConnectionsToCount = 600;
 
 /** Lists the shortages, the most urgent first. */
 export function findShortages({
@@ -96,9 +97,10 @@ export function findBusiestSourcePorts(
   let busiest: SourcePortUse | undefined;
   for (const service of services.values()) {
     const { active = 0, inactive = 0 } = counts.get(procServiceName(service.key)) ?? {};
-    if (active + inactive < fewConnections || !index.hasSourceNat(service)) continue;
+    if (active + inactive < minConnectionsToCount || !index.hasSourceNat(service)) continue;
     const protocol = index.protocolOf(service) ?? 'TCP';
-    const source =
+    // The VIP, if it is itself the source address of the SNAT connections. Its own ports are then not available.
+    const sourceVip =
       protocol === 'TCP'
         ? index
             .vipsOf(service)
@@ -108,10 +110,10 @@ export function findBusiestSourcePorts(
                 rulesOfVip(packetRules, vip).sourceVips.length > 0,
             )
         : undefined;
-    const ports = countSourcePorts(source && rulesOfVip(packetRules, source).claims);
+    const ports = countSourcePorts(sourceVip && rulesOfVip(packetRules, sourceVip).claims);
     for (const [realServer, { config, connections }] of traffic.observeRealServerStats(service.key)) {
       if (config.forwarding !== 'NAT') continue;
-      const key = `${source} ${protocol} ${realServer}`;
+      const key = `${sourceVip} ${protocol} ${realServer}`;
       const share = (shares.get(key) ?? 0) + (connections.active + connections.inactive) / ports;
       shares.set(key, share);
       if (share > (busiest?.share ?? 0)) busiest = { realServer, share };

@@ -2,17 +2,18 @@ import type { ClientFault } from '#api';
 import type { IpFamily } from '#base';
 import type { KernelForwardingMethod } from '#ipvs';
 
-/** What a director has observed of a real server that fails its clients. */
+/** What a director has observed of a real server that fails to serve its clients. */
 export interface FaultFacts {
   readonly reason: ClientFault;
   readonly method: KernelForwardingMethod | 'SNAT';
   readonly family: IpFamily;
   readonly isPod?: boolean | undefined;
+  /** Whether the service has one-packet scheduling, which schedules each UDP datagram anew. */
   readonly isOnePacket: boolean;
   /** Whether the service has destination networks instead of VIPs. */
   readonly isForNetworks: boolean;
   /** The result when the director itself connects to the server's own address, at the service's port. */
-  readonly port: 'open' | 'closed' | 'silent' | undefined;
+  readonly portProbe: 'open' | 'closed' | 'silent' | undefined;
   /** Whether it is on a local network, and does not reply to ARP or neighbour discovery. */
   readonly isUnresolved: boolean;
   /** Whether the server's replies reach the director, and do not leave it towards the client. */
@@ -21,11 +22,14 @@ export interface FaultFacts {
   readonly isFiltered: boolean;
 }
 
-/** Names a cause only if it was observed. Otherwise it lists what to check, by the symptom and the method alone. */
+/**
+ * Returns the part of a message that explains a fault. It names a cause only if that was observed. Otherwise it lists
+ * what to check, by the symptom and the forwarding method alone.
+ */
 export function describeCauses(facts: FaultFacts): string {
   return (
     findObservedCause(facts) ??
-    `${facts.port === undefined ? '' : probeSentences[facts.port]}Check ${listChecks(facts)}.`
+    `${facts.portProbe === undefined ? '' : probeSentences[facts.portProbe]}Check ${listThingsToCheck(facts)}.`
   );
 }
 
@@ -60,7 +64,7 @@ function findObservedCause({
   return undefined;
 }
 
-function listChecks({ reason, method, isForNetworks, isPod }: FaultFacts): string {
+function listThingsToCheck({ reason, method, isForNetworks, isPod }: FaultFacts): string {
   if (reason === 'ResponsesStalled') return 'the MTUs on the path to the clients, and that ICMP errors pass';
   if (reason === 'EmptyResponses')
     return "the application's log, any proxy in front of it, and the MTUs on the path";

@@ -19,8 +19,9 @@ import type { VipProber } from './vip-prober.ts';
 export interface EvidenceSources {
   readonly index: ServiceIndex;
   readonly traffic: Pick<TrafficWatch, 'recordOf' | 'samplingProblem'>;
-  readonly prober: Pick<VipProber, 'resultOf' | 'portOf' | 'standInOf'>;
+  readonly prober: Pick<VipProber, 'vipResultOf' | 'portResultOf' | 'standInResultOf'>;
   readonly listNeighbours: () => readonly { readonly ip: IpAddress; readonly linkIndex: number }[];
+  /** Whether the server does not reply to ARP or neighbour discovery. */
   readonly isUnresolved: (rip: IpAddress) => boolean;
   /** The services in which a server has weight 0 because it refuses connections. @default none */
   readonly refusing?: ReadonlyMap<string, unknown> | undefined;
@@ -41,17 +42,19 @@ const maxStandIns = 3;
 
 /**
  * Combines sampled traffic and probes into the faults of real servers, and into proofs that VirtualServices serve their
- * clients.
+ * clients. A proof is `Traffic` if a client was seen to be served, and `Probe` if only a probe through the VIP has
+ * passed. A finding is a fault of one server that the sampled traffic shows.
  */
 export function collectEvidence(
   sources: EvidenceSources,
   nowMs: number,
-): Omit<Evidence, 'capacity' | 'full' | 'isConntrackFull'> {
+): Omit<Evidence, 'capacity' | 'fullServers' | 'isConntrackFull'> {
   const { services, vipProbes = [] } = sources.index.desired;
   const { samplingProblem } = sources.traffic;
   const probed = new Set(vipProbes.map(({ service }) => service));
   const proofs = new Map<string, Proof>();
   const servers: ServerFault[] = [];
+  // The services whose clients arrive at this host, and do not get as far as IPVS.
   const unreached: string[] = [];
   for (const [key, service] of services) {
     if (service.isForProbes === true) continue;
@@ -85,7 +88,7 @@ function proveByProbe(
 ): Proof | undefined {
   for (const [name, server] of realServers) {
     if (server.config.forwarding === 'NAT' || !getsClients(server)) continue;
-    if (server.check?.goesThroughService === true || prober.resultOf(key, name) === 'open') return 'Probe';
+    if (server.check?.goesThroughService === true || prober.vipResultOf(key, name) === 'open') return 'Probe';
   }
   return undefined;
 }
@@ -101,10 +104,10 @@ function listFaults(
   const serving = [...service.realServers].filter(([, server]) => getsClients(server));
   const doStandInsFail = serving
     .slice(0, maxStandIns)
-    .every(([name]) => (prober.standInOf(key, name) ?? 'open') !== 'open');
+    .every(([name]) => (prober.standInResultOf(key, name) ?? 'open') !== 'open');
   const faults = serving.flatMap(([realServer, server], position) => {
     const finding = findings?.get(realServer);
-    const isProbeFailed = (prober.resultOf(key, realServer) ?? 'open') !== 'open';
+    const isProbeFailed = (prober.vipResultOf(key, realServer) ?? 'open') !== 'open';
     const reason =
       finding?.fault ??
       (isProbeFailed && nowMs - servedAtMs > recentlyServedMs ? 'VipProbeFailed' : undefined);
@@ -130,7 +133,7 @@ function listFaults(
   return faults.map(({ realServer, facts, extent, standIn }) => ({
     object: service.owner,
     service: key,
-    place: service.key.kind === 'address' ? key : index.describeAddresses(service),
+    clientTarget: service.key.kind === 'address' ? key : index.describeAddresses(service),
     realServer,
     reason: facts.reason,
     facts,
@@ -150,15 +153,15 @@ function listRefusingFaults(
   sources: EvidenceSources,
 ): readonly ServerFault[] {
   const reason = 'ConnectionsRefused';
-  const common = { object: service.owner, service: key, place: key, reason, isOutage: false } as const;
+  const common = { object: service.owner, service: key, clientTarget: key, reason, isOutage: false } as const;
   return [...service.realServers].flatMap(([realServer, server]) => {
     if (server.refusal !== 'Lasting') return [];
     const facts = {
       ...gatherFacts({ key, service, realServer, server }, sources),
       reason,
-      port: 'closed',
+      portProbe: 'closed',
     } as const;
-    return { ...common, realServer, facts, extent: undefined, standIn: undefined, isOut: true };
+    return { ...common, realServer, facts, extent: undefined, standIn: undefined, isTakenOut: true };
   });
 }
 
@@ -188,17 +191,27 @@ function planStandIn(
  * Whether the director's own probes confirm that a NAT server fails all clients. Failing clients alone prove no outage,
  * because a server may ban any number of them, even after it has served them. Failing probes alone prove none, because
  * a firewall may admit only clients. Both together do.
+ * @param observed its `hasLostClients` is whether clients that the service has served before fail now
  */
 function isNatFaultConfirmed(
-  { reason, method, port, isFiltered }: FaultFacts,
-  seen: { readonly hasLostClients: boolean; readonly doStandInsFail: boolean; readonly servedAtMs: number },
+  { reason, method, portProbe, isFiltered }: FaultFacts,
+  observed: {
+    readonly hasLostClients: boolean;
+    readonly doStandInsFail: boolean;
+    readonly servedAtMs: number;
+  },
 ): boolean {
   if (reason !== 'ConnectionsRefused' && reason !== 'NoResponse') return false;
   // Behind SNAT, a server cannot tell clients from the director, so the director's own connection is a fair test. An
   // attacker cannot make that one fail.
-  if (method === 'SNAT') return reason === 'NoResponse' ? port === 'silent' : port !== 'open';
-  if (seen.hasLostClients && seen.doStandInsFail) return true;
-  return reason === 'ConnectionsRefused' && port === 'closed' && !isFiltered && seen.servedAtMs === -Infinity;
+  if (method === 'SNAT') return reason === 'NoResponse' ? portProbe === 'silent' : portProbe !== 'open';
+  if (observed.hasLostClients && observed.doStandInsFail) return true;
+  return (
+    reason === 'ConnectionsRefused' &&
+    portProbe === 'closed' &&
+    !isFiltered &&
+    observed.servedAtMs === -Infinity
+  );
 }
 
 function gatherFacts(
@@ -224,8 +237,8 @@ function gatherFacts(
     isPod: server.isPod,
     isForNetworks: index.interceptionOf(service) !== undefined,
     isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
-    port:
-      prober.portOf(key, realServer) ??
+    portProbe:
+      prober.portResultOf(key, realServer) ??
       (server.check?.probe.target.port === server.key.port ? 'open' : undefined),
     isUnresolved: isUnresolved(server.key.rip),
     areRepliesStuck,

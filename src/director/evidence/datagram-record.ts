@@ -16,7 +16,11 @@ const keepAliveBytes = 4;
 const maxTrialsPerReading = 8;
 const windowMs = 30_000;
 
-/** What the counters of IPVS show about the NAT servers of a UDP service, which has no handshakes to sample. */
+/**
+ * What the counters of IPVS show about the NAT servers of a UDP service, which has no handshakes to sample. Requests
+ * and responses are counted as trials, each served or not. A server with enough failed trials gets a finding, which
+ * reports its fault until `findingMs` pass without another failure.
+ */
 export class DatagramRecord {
   readonly findings = new Map<string, Finding>();
   servedAtMs: number | undefined;
@@ -67,15 +71,18 @@ export class DatagramRecord {
       ...added,
     ];
     this.#trials.set(server, trials);
-    const run =
+    const failingTrials =
       findTotalFailure(trials) ??
       (service.responds ? findPartialFailure(trials, minFailureShare) : undefined);
-    if (run === undefined) return;
+    if (failingTrials === undefined) return;
     const unknownDetails = { clients: [], clientCount: undefined, areRepliesStuck: false };
     this.findings.set(server, {
       ...unknownDetails,
       fault: 'NoResponse',
-      share: listFailed(run).length === run.length ? 1 : listFailed(trials).length / trials.length,
+      share:
+        listFailed(failingTrials).length === failingTrials.length
+          ? 1
+          : listFailed(trials).length / trials.length,
       lastMs: nowMs,
     });
   }

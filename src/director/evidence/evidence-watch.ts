@@ -35,7 +35,7 @@ export interface EvidenceWatchOptions extends CapacityWatchOptions, TrafficWatch
 /** The kernel updates its counters every two seconds. */
 const intervalMs = 5000;
 /** conntrack counts as full until it has dropped nothing for this long. */
-const fullMs = 20_000;
+const conntrackFullMs = 20_000;
 
 /**
  * Finds out whether clients are served. It runs on its own timer, and only the status reads its result, never the
@@ -46,14 +46,15 @@ export class EvidenceWatch {
   readonly #traffic: TrafficWatch;
   readonly #prober: VipProber;
   readonly #capacityWatch: CapacityWatch;
+  /** The real servers that are at their `upperThreshold`. */
   readonly #fullServers = new FullServers();
   #capacity = noEvidence.capacity;
   #serviceIndex: ServiceIndex | undefined;
   #evidence = noEvidence;
   #conntrack: ConntrackReading | undefined;
-  #fullUntilMs = -Infinity;
+  #conntrackFullUntilMs = -Infinity;
   #cancel = (): void => {};
-  #readMs = -Infinity;
+  #lastReadMs = -Infinity;
 
   constructor(options: EvidenceWatchOptions) {
     this.#options = options;
@@ -102,7 +103,7 @@ export class EvidenceWatch {
     if (current === undefined) return undefined;
     const { desired, host } = current;
     const nowMs = this.#options.clock.monotonicMs();
-    const isDue = nowMs - this.#readMs >= intervalMs;
+    const isDue = nowMs - this.#lastReadMs >= intervalMs;
     // The index is rebuilt at once only if the number of services has changed. Other changes, such as the frequent ones
     // of weights, wait for the next interval.
     if (
@@ -115,9 +116,9 @@ export class EvidenceWatch {
       );
     const { pauseMs, mayHaveChanged } = this.#traffic.sample(this.#serviceIndex, nowMs);
     if (isDue) {
-      this.#readMs = nowMs;
+      this.#lastReadMs = nowMs;
       const conntrack = readConntrack();
-      if (isDropping(this.#conntrack, conntrack)) this.#fullUntilMs = nowMs + fullMs;
+      if (isDropping(this.#conntrack, conntrack)) this.#conntrackFullUntilMs = nowMs + conntrackFullMs;
       this.#conntrack = conntrack;
       this.#capacity = this.#capacityWatch.read(this.#serviceIndex, conntrack, nowMs);
       this.#traffic.readCounters(this.#serviceIndex, nowMs);
@@ -136,7 +137,7 @@ export class EvidenceWatch {
     const before = this.#evidence;
     let unresolved: ReadonlySet<IpAddress> | undefined;
     let neighbours: ReturnType<HostTraffic['observeNeighbours']> | undefined;
-    const found = collectEvidence(
+    const collected = collectEvidence(
       {
         index: this.#serviceIndex,
         traffic: this.#traffic,
@@ -149,15 +150,15 @@ export class EvidenceWatch {
       nowMs,
     );
     const services = new Map([
-      ...found.services,
-      ...[...this.#fullServers.faults].filter(([key]) => !found.services.has(key)),
+      ...collected.services,
+      ...[...this.#fullServers.faults].filter(([key]) => !collected.services.has(key)),
     ]);
     const after = {
-      ...found,
+      ...collected,
       services,
-      full: this.#fullServers.entries,
+      fullServers: this.#fullServers.entries,
       capacity: this.#capacity,
-      isConntrackFull: nowMs < this.#fullUntilMs,
+      isConntrackFull: nowMs < this.#conntrackFullUntilMs,
     };
     if (isSameEvidence(before, after)) return;
     this.#evidence = after;

@@ -12,7 +12,7 @@ export interface ServerFault {
   readonly service: string;
   readonly realServer: string;
   /** What clients connect to: the key of the service, or its VIPs if that is a firewall mark. */
-  readonly place: string;
+  readonly clientTarget: string;
   readonly reason: ClientFault;
   readonly facts: FaultFacts;
   /** How many connections and which clients fail, or undefined if no client is seen to fail. */
@@ -23,7 +23,7 @@ export interface ServerFault {
    */
   readonly standIn: Target | undefined;
   /** Whether the server has weight 0 because it refuses connections. @default false */
-  readonly isOut?: boolean;
+  readonly isTakenOut?: boolean;
   /**
    * Whether no server of the service serves, and the director's own probes confirm it, so that forged packets cannot be
    * the cause.
@@ -43,14 +43,18 @@ export interface ServiceFault {
   readonly mayBeBan?: boolean;
 }
 
-/** How a director knows that a VirtualService has served. */
+/**
+ * How a director knows that a VirtualService has served: from sampled client traffic, or from a probe through the VIP.
+ */
 export type Proof = 'Traffic' | 'Probe' | 'None';
 
-/** What clients get, as opposed to what is configured. It is only reported, and changes nothing in the kernel. */
+/**
+ * What clients really get, as opposed to what is configured. It is only reported, and changes nothing in the kernel.
+ */
 export interface Evidence {
   readonly servers: readonly ServerFault[];
   /** The real servers at their `upperThreshold`, by `formatEntry`. */
-  readonly full: readonly string[];
+  readonly fullServers: readonly string[];
   /** By `formatObjectRef`, outages first. */
   readonly services: ReadonlyMap<string, ServiceFault>;
   /** By `formatObjectRef`. A VirtualService without an entry is not proven yet. */
@@ -70,7 +74,7 @@ export interface Evidence {
 
 export const noEvidence: Evidence = {
   servers: [],
-  full: [],
+  fullServers: [],
   services: new Map(),
   proofs: new Map(),
   unreached: [],
@@ -83,8 +87,8 @@ export const maxNamedInMessage = 3;
 
 /** Summarises the faults of real servers as one fault for each VirtualService. */
 export function describeFaults(servers: readonly ServerFault[]): Evidence['services'] {
-  const rank = ({ isOutage, isOut, extent }: ServerFault): number =>
-    2 * Number(isOutage) + Number(isOut !== true) - 2 * Number(extent?.mayBeBan === true);
+  const rank = ({ isOutage, isTakenOut, extent }: ServerFault): number =>
+    2 * Number(isOutage) + Number(isTakenOut !== true) - 2 * Number(extent?.mayBeBan === true);
   const worstFirst = servers.toSorted((a, b) => rank(b) - rank(a));
   const faults = new Map<string, ServiceFault>();
   for (const [key, serviceFaults] of Map.groupBy(worstFirst, ({ object }) => formatObjectRef(object))) {
@@ -114,23 +118,23 @@ export function describeFaults(servers: readonly ServerFault[]): Evidence['servi
   return faults;
 }
 
-function describeSymptom({ reason, place, facts, isOut }: ServerFault, subject: string): string {
+function describeSymptom({ reason, clientTarget, facts, isTakenOut }: ServerFault, subject: string): string {
   const where = `${subject} (${facts.method})`;
-  if (isOut)
-    return `New clients of ${place} go to the other servers, because connections are refused by the ${where}.`;
+  if (isTakenOut)
+    return `New clients of ${clientTarget} go to the other servers, because connections are refused by the ${where}.`;
   switch (reason) {
     case 'NoResponse':
-      return `Clients of ${place} arrive, but no response returns from the ${where}.`;
+      return `Clients of ${clientTarget} arrive, but no response returns from the ${where}.`;
     case 'ConnectionsRefused':
-      return `Clients of ${place} arrive, but are refused by the ${where}.`;
+      return `Clients of ${clientTarget} arrive, but are refused by the ${where}.`;
     case 'HandshakeIncomplete':
-      return `Clients of ${place} arrive, but complete no connection to the ${where}.`;
+      return `Clients of ${clientTarget} arrive, but complete no connection to the ${where}.`;
     case 'EmptyResponses':
-      return `Clients of ${place} connect, but get no data from the ${where}.`;
+      return `Clients of ${clientTarget} connect, but get no data from the ${where}.`;
     case 'ResponsesStalled':
-      return `Clients of ${place} connect, but give up before the responses of the ${where} are complete.`;
+      return `Clients of ${clientTarget} connect, but give up before the responses of the ${where} are complete.`;
     case 'VipProbeFailed':
-      return `The health check of the ${where} passes, but fails when it is sent through ${place}.`;
+      return `The health check of the ${where} passes, but fails when it is sent through ${clientTarget}.`;
   }
 }
 

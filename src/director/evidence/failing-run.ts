@@ -20,6 +20,7 @@ const minSpanMs = 9000;
  * look long.
  */
 const minDenseSpanMs = 6000;
+/** The failures in a row that a report needs, and the successes in a row that end a total failure. */
 const minInRow = 3;
 /** The failures that a report needs if other trials succeed in between. */
 const minMixedFailures = 5;
@@ -47,6 +48,7 @@ function spanOf(trials: readonly Trial[]): number {
   return (trials.at(-1)?.atMs ?? 0) - (trials[0]?.atMs ?? 0);
 }
 
+/** Whether the failures span enough time for a report. */
 function isLasting(failed: readonly Trial[]): boolean {
   const gapMs = failed.reduce(
     (maxGapMs, { atMs }, at) => Math.max(maxGapMs, atMs - (failed[at - 1]?.atMs ?? atMs)),
@@ -55,7 +57,10 @@ function isLasting(failed: readonly Trial[]): boolean {
   return spanOf(failed) >= Math.max(minSpanMs, minDenseSpanMs + gapMs);
 }
 
-/** Returns the failures since the last success, if they are enough for a report. */
+/**
+ * Returns the failures since the last success, if they are enough for a report.
+ * @param settled the result of `listSettled`
+ */
 export function findTotalFailure<T extends Trial>(settled: readonly T[]): readonly T[] | undefined {
   const run = settled.slice(settled.findLastIndex(({ outcome }) => outcome === 'served') + 1);
   return run.length >= minInRow && spanOf(run) >= minSpanMs ? run : undefined;

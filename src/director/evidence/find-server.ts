@@ -12,7 +12,7 @@ export interface HostAddresses {
   neighboursAt(mac: number): readonly IpAddress[];
 }
 
-/** Returns the key of the real server that a connection was forwarded to. */
+/** Returns the key of the real server that a sampled connection (`flow`) was forwarded to. */
 export function findServer(
   flow: Flow,
   { realServers }: DesiredVirtualService,
@@ -20,7 +20,8 @@ export function findServer(
 ): string | undefined {
   const { forwardedTo: to } = flow;
   if (to === undefined) {
-    // Packets for a server on this host pass no interface.
+    // Packets for a server on this host pass no interface. Only a completed handshake, or a reply that has left for the
+    // client (`passed`), shows that such a server got the connection.
     if (!flow.isEstablished && flow.reply !== 'passed') return undefined;
     return [...realServers].find(([, { key }]) => host.isOwn(key.rip))?.[0];
   }
@@ -33,7 +34,7 @@ export function findServer(
   return undefined;
 }
 
-/** Whether the real server of a connection is still unknown, although its outgoing packets were captured. */
+/** Whether the real server of a sampled connection is still unknown, although its outgoing packets were captured. */
 export function lacksServer({ flow, server }: Sample): boolean {
   return flow.isForwardingSeen && server === undefined;
 }
@@ -58,13 +59,13 @@ export function assignByCounters(
       .map(({ server }) => server),
   );
   const unassigned = recent.filter(lacksServer);
-  const weight = unassigned[0]?.flow.weight ?? 1;
+  const samplingFactor = unassigned[0]?.flow.weight ?? 1;
   const assigned = new Map<Sample, string>();
   for (const [server, { connections }] of growth) {
-    // If only one in `weight` connections is sampled, a server with few connections may be missing from the sample by
-    // chance.
-    if (seenServers.has(server) || (weight > 1 && connections < 4 * weight)) continue;
-    for (const sample of unassigned.splice(0, connections / weight)) assigned.set(sample, server);
+    // If only one in `samplingFactor` connections is sampled, a server with few connections may be missing from the
+    // sample by chance.
+    if (seenServers.has(server) || (samplingFactor > 1 && connections < 4 * samplingFactor)) continue;
+    for (const sample of unassigned.splice(0, connections / samplingFactor)) assigned.set(sample, server);
   }
   return assigned;
 }

@@ -11,7 +11,11 @@ import {
 } from './failing-run.ts';
 import { handshakeMs, isFault, type TrafficFault } from './outcome.ts';
 
-/** The outcome of one stage of a sampled connection: its handshake, the server's response, or the delivery of that. */
+/**
+ * The outcome of one stage of a sampled connection (`flow`): its handshake, the server's response, or the delivery of
+ * that response. In this file, attempts are settled once their outcome is known, and a run is a series of settled
+ * attempts with enough failures for a report.
+ */
 export interface Attempt extends Trial {
   readonly flow: Flow;
   /** By `formatRealServerKey`. */
@@ -73,22 +77,25 @@ export function ignoreScansAndLoneSyns(
   const withoutScans = attempts.filter(
     ({ outcome, flow }) => !isFault(outcome) || (byPort.get(flow.port)?.length ?? 0) >= minAttemptsPerPort,
   );
-  const isLone = ({ outcome, flow }: Attempt): boolean =>
+  const isLoneSyn = ({ outcome, flow }: Attempt): boolean =>
     isFault(outcome) && outcome !== 'ConnectionsRefused' && !flow.isSynRepeated && !isKnown(flow.client);
-  const lone = withoutScans.filter(isLone);
-  const sinceFirstLone = listSettled(withoutScans).filter(({ atMs }) => atMs >= (lone[0]?.atMs ?? Infinity));
+  const loneSyns = withoutScans.filter(isLoneSyn);
+  const sinceFirstLoneSyn = listSettled(withoutScans).filter(
+    ({ atMs }) => atMs >= (loneSyns[0]?.atMs ?? Infinity),
+  );
   const isNobodyServed =
-    lone.length < floodAttempts && sinceFirstLone.every(({ outcome }) => isFault(outcome));
+    loneSyns.length < floodAttempts && sinceFirstLoneSyn.every(({ outcome }) => isFault(outcome));
   const hasUnaffectedServer =
-    new Set(lone.map(({ flow }) => flow.client)).size > 1 &&
-    [...Map.groupBy(sinceFirstLone, ({ server }) => server).values()].some(
-      (ofServer) =>
-        ofServer.length >= 8 &&
-        ofServer.filter(isLone).length / ofServer.length < lone.length / sinceFirstLone.length / 8,
+    new Set(loneSyns.map(({ flow }) => flow.client)).size > 1 &&
+    [...Map.groupBy(sinceFirstLoneSyn, ({ server }) => server).values()].some(
+      (serverAttempts) =>
+        serverAttempts.length >= 8 &&
+        serverAttempts.filter(isLoneSyn).length / serverAttempts.length <
+          loneSyns.length / sinceFirstLoneSyn.length / 8,
     );
   return isNobodyServed || hasUnaffectedServer
     ? withoutScans
-    : withoutScans.filter((attempt) => !isLone(attempt));
+    : withoutScans.filter((attempt) => !isLoneSyn(attempt));
 }
 
 /** Finds the servers that fail at one stage of their connections. */
@@ -97,33 +104,35 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
   const byServer = Map.groupBy(assigned, ({ server = '' }) => server);
   // While no server serves, the failures of all servers are counted together. With few clients and many servers, no
   // single server would have enough.
-  const pooled = Map.groupBy(findTotalFailure(listSettled(assigned)) ?? [], ({ server }) => server);
+  const pooledFailures = Map.groupBy(findTotalFailure(listSettled(assigned)) ?? [], ({ server }) => server);
   const findings = new Map([...before].filter(([, { lastMs }]) => nowMs - lastMs <= findingMs));
   for (const [server, serverAttempts] of byServer) {
     const settled = listSettled(serverAttempts);
-    const old = findings.get(server);
-    if (old !== undefined && hasRecovered(settled, old.share)) {
+    const oldFinding = findings.get(server);
+    if (oldFinding !== undefined && hasRecovered(settled, oldFinding.share)) {
       findings.delete(server);
       continue;
     }
-    const share = old === undefined ? minFailureShare : minFailureShare / 2;
-    // The sample can lack a client's ACK, and such a connection counts as served. So the fully observed connections are
-    // tested first, where those cannot outnumber them.
+    const share = oldFinding === undefined ? minFailureShare : minFailureShare / 2;
+    // The sample can lack a client's ACK, and such a connection counts as served. So the connections whose whole
+    // handshake was captured are tested on their own first, because the wrongly served ones could hide their failures.
     const fullyObserved = settled.filter(({ flow }) => flow.plainSeenMs >= handshakeMs);
-    const inRow = findTotalFailure(settled) ?? pooled.get(server);
+    const failuresInRow = findTotalFailure(settled) ?? pooledFailures.get(server);
     const isByChance =
-      old !== undefined &&
-      old.share < 1 &&
-      (inRow?.length ?? 0) < Math.min(minInRowAfterPartial, settled.length);
+      oldFinding !== undefined &&
+      oldFinding.share < 1 &&
+      (failuresInRow?.length ?? 0) < Math.min(minInRowAfterPartial, settled.length);
     const run =
-      (isByChance ? undefined : inRow) ??
+      (isByChance ? undefined : failuresInRow) ??
       findPartialFailure(fullyObserved, share) ??
       findPartialFailure(settled, share);
     const finding =
       run &&
-      (isServerAtFault(run, assigned, share) ? describeRun(run) : describeMainClient(run, assigned, old));
-    const isOngoing = inRow !== undefined && finding?.lastMs !== old?.lastMs;
-    if (finding !== undefined && (isOngoing || !isEnding(old, settled))) findings.set(server, finding);
+      (isServerAtFault(run, assigned, share)
+        ? describeRun(run)
+        : describeMainClient(run, assigned, oldFinding));
+    const isOngoing = failuresInRow !== undefined && finding?.lastMs !== oldFinding?.lastMs;
+    if (finding !== undefined && (isOngoing || !isEnding(oldFinding, settled))) findings.set(server, finding);
     else if (run !== undefined && finding === undefined) findings.delete(server);
   }
   return findings;
@@ -149,14 +158,17 @@ function isServerAtFault(
   share: number,
 ): boolean {
   const byClient = [...Map.groupBy(run, ({ flow }) => flow.client).values()];
-  const votes = byClient.reduce((sum, ofClient) => sum + listFailed(ofClient).length / ofClient.length, 0);
+  const votes = byClient.reduce(
+    (sum, clientAttempts) => sum + listFailed(clientAttempts).length / clientAttempts.length,
+    0,
+  );
   if (votes < share * byClient.length) return false;
   const [first, ...failed] = listFailed(run);
   if (first === undefined || failed.some(({ flow }) => flow.client !== first.flow.client)) return true;
   const laterAttempts = serviceAttempts.filter(({ atMs }) => atMs > first.atMs);
-  const ofClient = laterAttempts.filter(({ flow }) => flow.client === first.flow.client);
-  if (ofClient.some(({ outcome }) => outcome === 'served')) return true;
-  const failingServers = new Set(listFailed(ofClient).map(({ server }) => server));
+  const clientAttempts = laterAttempts.filter(({ flow }) => flow.client === first.flow.client);
+  if (clientAttempts.some(({ outcome }) => outcome === 'served')) return true;
+  const failingServers = new Set(listFailed(clientAttempts).map(({ server }) => server));
   return (
     byClient.length === 1 &&
     !laterAttempts.some(({ outcome, server }) => outcome === 'served' && failingServers.has(server))
@@ -183,6 +195,7 @@ function describeMainClient(
   return share >= minShare && share < 1 ? { ...finding, share, mayBeBan: true } : undefined;
 }
 
+/** Summarises a run as a finding: its most common fault, the share of failures, and the clients that fail. */
 function describeRun(run: readonly Attempt[]): Finding | undefined {
   const failed = listFailed(run);
   const isMostly = (holds: (flow: Flow) => boolean): boolean =>

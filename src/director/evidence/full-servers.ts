@@ -29,7 +29,7 @@ export class FullServers {
     const before = new Set(this.entries);
     const entries: string[] = [];
     const faults = new Map<string, ServiceFault>();
-    for (const [key, service] of this.#caches.map(ifLimited, index.desired.services)) {
+    for (const [key, service] of this.#caches.map(ifHasUpperThreshold, index.desired.services)) {
       const serving = [...traffic.observeRealServerStats(service.key)].filter(([name]) => {
         const server = service.realServers.get(name);
         return server !== undefined && getsClients(server);
@@ -56,7 +56,7 @@ export class FullServers {
   }
 }
 
-function ifLimited(service: DesiredVirtualService): DesiredVirtualService | undefined {
+function ifHasUpperThreshold(service: DesiredVirtualService): DesiredVirtualService | undefined {
   return [...service.realServers.values()].some(({ config }) => config.upperThreshold > 0)
     ? service
     : undefined;

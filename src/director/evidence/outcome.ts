@@ -4,11 +4,13 @@ import type { Flow } from '#capture';
 export type TrafficFault = Exclude<ClientFault, 'VipProbeFailed'>;
 
 /**
- * The result of one stage of a sampled connection. `pending` will still change, and `unclear` says nothing about the
- * server.
+ * The result of one stage of a sampled connection (`Flow`): its handshake, the server's response, or the delivery of
+ * that response. `pending` will still change, and `unclear` says nothing about the server.
  *
  * A flow's `controlSeenMs` and `plainSeenMs` tell for how long after its SYN the capture was complete: for SYN, FIN and
- * RST, and for all other packets. After that time, a missing packet proves nothing.
+ * RST, and for all other packets. After that time, a missing packet proves nothing. `isForwardingSeen` means that its
+ * outgoing packets were captured too. Its `reply` is `passed` once the server's reply to the SYN has left this host for
+ * the client.
  */
 export type Outcome = TrafficFault | 'served' | 'pending' | 'unclear';
 
@@ -23,7 +25,10 @@ export function isFault(outcome: Outcome): outcome is TrafficFault {
   return outcome !== 'served' && outcome !== 'pending' && outcome !== 'unclear';
 }
 
-/** Classifies whether the handshake of a connection has completed. @param isNat whether replies pass the director */
+/**
+ * Classifies whether the handshake of a connection has completed.
+ * @param isNat whether replies pass the director
+ */
 export function classifyHandshake(flow: Flow, isNat: boolean, nowMs: number): Outcome {
   const { reply, isSynRepeated } = flow;
   if (flow.controlSeenMs < handshakeMs) return 'unclear';

@@ -15,8 +15,11 @@ interface Reading {
 
 /** Reading a service costs about as much as this many of its real servers. */
 const serviceCost = 3;
-/** The real servers that one reading may cover, which bounds its CPU time. The others wait for their turn. */
-const readingCost = 1000;
+/**
+ * The number of real servers that one reading may cover, which bounds its CPU time. Further services wait for their
+ * turn.
+ */
+const maxReadingCost = 1000;
 
 /** Follows the counters of the real servers of some services. */
 export class ServerCounters {
@@ -27,13 +30,16 @@ export class ServerCounters {
     this.#traffic = traffic;
   }
 
-  /** By `formatRealServerKey`. */
+  /**
+   * Returns how much the counters of each server of a service grew between its last two readings, by
+   * `formatRealServerKey`.
+   */
   growthOf(service: string): ReadonlyMap<string, CounterGrowth> {
     return this.#readings.get(service)?.growth ?? new Map<string, never>();
   }
 
   /**
-   * Reads the counters of as many services as `readingCost` allows, beginning with those that were read longest ago.
+   * Reads the counters of as many services as `maxReadingCost` allows, beginning with those that were read longest ago.
    * Services that are not passed are forgotten.
    * @returns the services that were read
    * @throws LvsError when the kernel cannot be read
@@ -47,7 +53,7 @@ export class ServerCounters {
     const due = [...services].toSorted(([a], [b]) => readMs(a) - readMs(b));
     let cost = 0;
     for (const [at, [key, service]] of due.entries()) {
-      if (cost >= readingCost) return due.slice(0, at);
+      if (cost >= maxReadingCost) return due.slice(0, at);
       cost += serviceCost + service.realServers.size;
       const servers = this.#traffic.observeRealServerStats(service.key);
       const growth = new Map<string, CounterGrowth>();

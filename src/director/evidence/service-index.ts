@@ -11,16 +11,17 @@ type ConnectionTuple = Pick<Flow, 'client' | 'vip' | 'port'> & { readonly protoc
 export class ServiceIndex {
   readonly desired: DesiredState;
   readonly ownAddresses: ReadonlySet<IpAddress>;
-  readonly #marksOfVip;
-  readonly #marksOfNumber;
+  /** The firewall marks that are allocated to services, each with its VIP and ports. */
+  readonly #allocationsByVip;
+  readonly #allocationsByMark;
   #scope: SampleRequest['scope'] | undefined;
 
   constructor(desired: DesiredState, ownAddresses: readonly IpAddress[] = []) {
     this.ownAddresses = new Set(ownAddresses);
     this.desired = desired;
     const marks = Object.values(desired.allocations.marks);
-    this.#marksOfVip = Map.groupBy(marks, ({ vip }) => vip);
-    this.#marksOfNumber = Map.groupBy(marks, ({ mark }) => mark);
+    this.#allocationsByVip = Map.groupBy(marks, ({ vip }) => vip);
+    this.#allocationsByMark = Map.groupBy(marks, ({ mark }) => mark);
   }
 
   /** What the packet sampler must capture: the ports of all services, and the UDP ports of GUE tunnels. */
@@ -51,7 +52,7 @@ export class ServiceIndex {
 
   vipsOf({ key }: DesiredVirtualService): readonly IpAddress[] {
     if (key.kind === 'address') return [key.vip];
-    const vips = (this.#marksOfNumber.get(key.mark) ?? []).map(({ vip }) => vip);
+    const vips = (this.#allocationsByMark.get(key.mark) ?? []).map(({ vip }) => vip);
     return vips.filter((vip) => ipFamily(vip) === key.family);
   }
 
@@ -79,7 +80,7 @@ export class ServiceIndex {
 
   #claimsOf({ key }: DesiredVirtualService): MarkAllocation['claims'] {
     return key.kind === 'mark'
-      ? (this.#marksOfNumber.get(key.mark) ?? []).flatMap(({ claims }) => claims)
+      ? (this.#allocationsByMark.get(key.mark) ?? []).flatMap(({ claims }) => claims)
       : [];
   }
 
@@ -97,7 +98,7 @@ export class ServiceIndex {
   /** Returns the key that the service of a connection would have. */
   serviceOf(tuple: ConnectionTuple): string {
     const { protocol, vip, port } = tuple;
-    const marked = this.#marksOfVip
+    const marked = this.#allocationsByVip
       .get(vip)
       ?.filter(({ claims }) =>
         claims.some((claim) => claim.protocol === protocol && claim.port <= port && port <= claim.endPort),
@@ -130,11 +131,14 @@ export function familyOf({ key }: DesiredVirtualService): IpFamily {
   return key.kind === 'address' ? ipFamily(key.vip) : key.family;
 }
 
+/**
+ * Whether new clients can be sent to a server. An entry with `refuses` is no server: the director rejects its clients.
+ */
 export function getsClients(server: DesiredRealServer | undefined): server is DesiredRealServer {
   return server !== undefined && server.config.weight > 0 && server.refuses !== true;
 }
 
-/** DNS, NTP, HTTP and HTTPS. */
+/** The ports on which every request gets a response: DNS, NTP, HTTP and HTTPS. */
 const respondingPorts: ReadonlySet<string> = new Set(['UDP 53', 'UDP 123', 'TCP 53', 'TCP 80', 'TCP 443']);
 
 /** Whether the port or the health check of a service shows that it responds to its clients. */

@@ -19,6 +19,7 @@ export interface Sample {
   isNat: boolean;
 }
 
+/** How long a sampled connection counts. */
 const windowMs = 30_000;
 /** A client may wait this long for a server that hangs. */
 const waitingMs = 90_000;
@@ -39,19 +40,24 @@ const suspicionMs = 30_000;
 const stages = ['delivery', 'response', 'handshake'] as const;
 type Stage = (typeof stages)[number];
 
-/** What the sample of connections shows about one IPVS service. Times are monotonic. */
+/**
+ * What the sample of connections shows about one IPVS service. Each stage of a connection is evaluated on its own: the
+ * handshake, the server's response, and the delivery of that response to the client. A finding is a fault of one server
+ * that is certain enough to report. Times are monotonic.
+ */
 export class ServiceRecord {
   samples: Sample[] = [];
   findings: Findings = new Map();
   servedAtMs: number | undefined;
-  /** Whether the clients that it has served before fail now. */
+  /** Whether clients that the service has served before fail now. */
   hasLostClients = false;
   /** The destinations (hashes of VIP and port) with failures, of which the sampler should capture more connections. */
-  suspects: readonly number[] = [];
-  readonly #byStage = new Map<Stage, Findings>();
+  suspectDestinations: readonly number[] = [];
+  readonly #findingsByStage = new Map<Stage, Findings>();
   /** When the last fault of each server ended. Connections that began before then cannot count towards a new fault. */
   readonly #recoveredMs = new Map<string | undefined, number>();
   readonly #servedClients = new Set<IpAddress>();
+  /** The size of the shortest request that has got a response. */
   #minRequestBytes: number | undefined;
   #evaluatedMs = -Infinity;
   #suspectUntilMs = -Infinity;
@@ -64,14 +70,14 @@ export class ServiceRecord {
    * Updates the findings from the samples.
    * @param service its `responds` is whether the port or the health check shows that requests get responses
    */
-  evaluate(service: { readonly servers: number; readonly responds: boolean }, nowMs: number): void {
+  evaluate(service: { readonly serverCount: number; readonly responds: boolean }, nowMs: number): void {
     this.#evaluatedMs = nowMs;
     for (const sample of this.samples) this.#recordServed(sample);
     const minBytes = this.#minRequestBytes ?? (service.responds ? 1 : Infinity);
     let failed: readonly Attempt[] = [];
     for (const stage of stages) {
       if (
-        !this.#byStage.has(stage) &&
+        !this.#findingsByStage.has(stage) &&
         !this.samples.some((sample) => isFault(classifyStage(stage, sample, minBytes, nowMs)))
       )
         continue;
@@ -86,20 +92,21 @@ export class ServiceRecord {
       this.#evaluateStage(stage, attempts, nowMs);
       failed = failed.concat(listFailed(attempts));
     }
-    const hasEarlierFailures = this.findings.size > 0 || this.suspects.length > 0 || this.#usualShare > 0;
+    const hasEarlierFailures =
+      this.findings.size > 0 || this.suspectDestinations.length > 0 || this.#usualShare > 0;
     if (failed.length === 0 && !hasEarlierFailures) return;
-    this.findings = new Map(stages.flatMap((stage) => [...(this.#byStage.get(stage) ?? [])]));
+    this.findings = new Map(stages.flatMap((stage) => [...(this.#findingsByStage.get(stage) ?? [])]));
     const lostClients = new Set(
       failed
         .filter(({ atMs, server }) => server !== undefined && atMs > (this.servedAtMs ?? Infinity))
         .map(({ flow }) => flow.client),
     );
-    const isEnough =
+    const hasLostEnough =
       [...lostClients].filter((client) => this.#servedClients.has(client)).length >=
       Math.min(minLostClients, 0.75 * this.#servedClients.size);
     this.hasLostClients =
-      this.findings.size > 0 && (this.hasLostClients || (lostClients.size > 0 && isEnough));
-    this.#updateSuspects(failed, service.servers, nowMs);
+      this.findings.size > 0 && (this.hasLostClients || (lostClients.size > 0 && hasLostEnough));
+    this.#updateSuspects(failed, service.serverCount, nowMs);
   }
 
   /**
@@ -123,8 +130,8 @@ export class ServiceRecord {
   /** Forgets the failures of a server that is out of service, so that it returns without them. */
   forgetFailures(server: string, nowMs: number): void {
     this.#recoveredMs.set(server, nowMs);
-    for (const [stage, findings] of this.#byStage)
-      this.#byStage.set(stage, new Map([...findings].filter(([name]) => name !== server)));
+    for (const [stage, findings] of this.#findingsByStage)
+      this.#findingsByStage.set(stage, new Map([...findings].filter(([name]) => name !== server)));
   }
 
   /** Removes the connections that are too old to count. */
@@ -154,28 +161,31 @@ export class ServiceRecord {
   }
 
   #evaluateStage(stage: Stage, attempts: readonly Attempt[], nowMs: number): void {
-    const before = this.#byStage.get(stage) ?? new Map<string, never>();
+    const before = this.#findingsByStage.get(stage) ?? new Map<string, never>();
     const counted =
       stage === 'handshake'
         ? ignoreScansAndLoneSyns(attempts, (client) => this.#servedClients.has(client))
         : attempts;
     const after = updateFindings(before, counted, nowMs);
     for (const server of before.keys()) if (!after.has(server)) this.#recoveredMs.set(server, nowMs);
-    if (after.size > 0) this.#byStage.set(stage, after);
-    else this.#byStage.delete(stage);
+    if (after.size > 0) this.#findingsByStage.set(stage, after);
+    else this.#findingsByStage.delete(stage);
   }
 
-  #updateSuspects(failed: readonly Attempt[], servers: number, nowMs: number): void {
+  #updateSuspects(failed: readonly Attempt[], serverCount: number, nowMs: number): void {
     const recent = failed.filter(({ atMs }) => nowMs - atMs < recentMs);
     const share =
       recent.length / Math.max(1, this.samples.filter(({ flow }) => nowMs - flow.startMs < recentMs).length);
     if (this.findings.size === 0 && nowMs < this.#suspectUntilMs) return;
-    const isOver = this.findings.size === 0 && this.suspects.length > 0;
-    this.#usualShare = isOver ? share : Math.min(this.#usualShare, 2 * share);
-    const isUnusual = share > this.#usualShare + minFailureShare / 2 / servers;
+    const isSuspicionOver = this.findings.size === 0 && this.suspectDestinations.length > 0;
+    this.#usualShare = isSuspicionOver ? share : Math.min(this.#usualShare, 2 * share);
+    const isUnusual = share > this.#usualShare + minFailureShare / 2 / serverCount;
     if (isUnusual && this.findings.size === 0) this.#suspectUntilMs = nowMs + suspicionMs;
-    const endpoints = new Set([...failed.slice(-2).map(({ flow }) => flow.endpoint), ...this.suspects]);
-    this.suspects = isUnusual || this.findings.size > 0 ? [...endpoints].slice(0, 2) : [];
+    const endpoints = new Set([
+      ...failed.slice(-2).map(({ flow }) => flow.endpoint),
+      ...this.suspectDestinations,
+    ]);
+    this.suspectDestinations = isUnusual || this.findings.size > 0 ? [...endpoints].slice(0, 2) : [];
   }
 }
 

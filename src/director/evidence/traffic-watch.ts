@@ -17,17 +17,22 @@ export interface TrafficWatchOptions extends SamplerOptions {
   readonly files: Pick<ConnectionFiles, 'readStats'>;
 }
 
+/** What the traffic of one service shows. */
 export interface TrafficRecord {
+  /** The faults of its real servers, by server. */
   readonly findings: Findings;
+  /** When a client was last seen to be served. */
   readonly servedAtMs: number | undefined;
+  /** Whether clients that the service has served before fail now. */
   readonly hasLostClients?: boolean;
+  /** Whether connections arrive at this host, and none gets as far as IPVS. */
   readonly isUnreached?: boolean;
 }
 
 const evaluationIntervalMs = 2400;
 /**
- * A busy host skips outgoing packets, and a saturated one samples nothing. Sampling is still complete while a service
- * is suspected of a fault, and for `fullSamplingMs` in every `fullSamplingEveryMs`.
+ * To save CPU time, a busy host captures no outgoing packets, and a saturated one samples nothing. Sampling is still
+ * complete while a service is suspected of a fault, and for `fullSamplingMs` in every `fullSamplingEveryMs`.
  */
 const fullSamplingMs = 5000;
 const fullSamplingEveryMs = 60_000;
@@ -41,10 +46,14 @@ export class TrafficWatch {
   readonly #datagrams = new Map<string, DatagramRecord>();
   #index: ServiceIndex | undefined;
   /** The destinations of suspected faults, of which more connections are sampled. */
-  #focus: readonly number[] = [];
+  #suspectDestinations: readonly number[] = [];
   #evaluatedMs = -Infinity;
   #lastConnectionMs = -Infinity;
-  #totals: string | undefined;
+  /**
+   * The number of services and the total counters of IPVS at the last reading. While they stay the same, no server is
+   * read.
+   */
+  #lastTotals: string | undefined;
   #load: LoadLevel = 'quiet';
 
   constructor(options: TrafficWatchOptions) {
@@ -62,19 +71,30 @@ export class TrafficWatch {
     return this.#records.get(service) ?? this.#datagrams.get(service);
   }
 
-  /** @returns the time until the next call, and whether findings may have changed @throws LvsError */
+  /**
+   * Reads the captured packets, and evaluates them when that is due.
+   * @returns the time until the next call, and whether findings may have changed
+   * @throws LvsError
+   */
   sample(index: ServiceIndex, nowMs: number): { readonly pauseMs: number; readonly mayHaveChanged: boolean } {
     this.#index = index;
-    const isThorough = this.#focus.length > 0 || nowMs % fullSamplingEveryMs < fullSamplingMs;
-    const hasOutgoing =
+    const isThorough = this.#suspectDestinations.length > 0 || nowMs % fullSamplingEveryMs < fullSamplingMs;
+    const capturesOutgoing =
       nowMs - this.#lastConnectionMs < fullSamplingEveryMs && (isThorough || this.#load === 'quiet');
     const scope = isThorough || this.#load !== 'saturated' ? index.scope : { listeners: [], guePorts: [] };
-    const pauseMs = this.#sampler.read({ scope, focus: this.#focus, hasOutgoing });
+    const pauseMs = this.#sampler.read({
+      scope,
+      focus: this.#suspectDestinations,
+      hasOutgoing: capturesOutgoing,
+    });
     if (nowMs + pauseMs - this.#evaluatedMs < evaluationIntervalMs) return { pauseMs, mayHaveChanged: false };
     this.#evaluatedMs = nowMs;
-    const hadFocus = this.#focus.length > 0;
+    const hadSuspects = this.#suspectDestinations.length > 0;
     this.#evaluate(index, nowMs);
-    return { pauseMs: !hadFocus && this.#focus.length > 0 ? 0 : pauseMs, mayHaveChanged: hadFocus };
+    return {
+      pauseMs: !hadSuspects && this.#suspectDestinations.length > 0 ? 0 : pauseMs,
+      mayHaveChanged: hadSuspects,
+    };
   }
 
   /** @throws LvsError when the kernel cannot be read */
@@ -87,14 +107,14 @@ export class TrafficWatch {
       else this.#datagrams.delete(key);
     }
     const totals = `${services.size} ${this.#options.files.readStats() ?? nowMs}`;
-    if (totals === this.#totals) return;
-    this.#totals = totals;
-    const wanted = [...services].filter(([key, service]) =>
+    if (totals === this.#lastTotals) return;
+    this.#lastTotals = totals;
+    const servicesToRead = [...services].filter(([key, service]) =>
       index.protocolOf(service) === 'UDP'
         ? service.isForProbes !== true
-        : (this.#records.get(key)?.suspects.length ?? 0) > 0,
+        : (this.#records.get(key)?.suspectDestinations.length ?? 0) > 0,
     );
-    for (const [key, service] of this.counters.read(new Map(wanted), nowMs)) {
+    for (const [key, service] of this.counters.read(new Map(servicesToRead), nowMs)) {
       const samples = this.#records.get(key)?.samples;
       if (samples === undefined) this.#countDatagrams(key, service, index, nowMs);
       else {
@@ -133,16 +153,16 @@ export class TrafficWatch {
         for (const server of record.findings.keys())
           if (!getsClients(service.realServers.get(server))) record.forgetFailures(server, nowMs);
         record.evaluate(
-          { servers: service.realServers.size, responds: isKnownToRespond(service, 'TCP') },
+          { serverCount: service.realServers.size, responds: isKnownToRespond(service, 'TCP') },
           nowMs,
         );
       }
     }
     // New suspects go first, so that lasting faults do not hide them.
-    this.#focus = [...this.#records.values()]
-      .filter(({ suspects }) => suspects.length > 0)
+    this.#suspectDestinations = [...this.#records.values()]
+      .filter(({ suspectDestinations }) => suspectDestinations.length > 0)
       .toSorted((a, b) => a.findings.size - b.findings.size)
-      .flatMap(({ suspects }) => suspects);
+      .flatMap(({ suspectDestinations }) => suspectDestinations);
   }
 
   #assignServers(samples: readonly Sample[], service: DesiredVirtualService, host: HostAddresses): void {

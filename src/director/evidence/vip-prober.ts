@@ -47,8 +47,8 @@ export class VipProber {
   }
 
   /**
-   * Sets the probes to run. @param desired with health checks applied, because a server that is down needs no further
-   * probe
+   * Sets the probes to run.
+   * @param desired with health checks applied, because a server that is down needs no further probe
    */
   update(desired: DesiredState, table: IpvsTable, faults: readonly ServerFault[]): void {
     const suspectIds = new Set(faults.map(({ service, realServer }) => formatEntry(service, realServer)));
@@ -70,17 +70,17 @@ export class VipProber {
   }
 
   /** Returns the result of the probe through the VIP, or undefined while it proves nothing. */
-  resultOf(service: string, realServer: string): Reply | undefined {
+  vipResultOf(service: string, realServer: string): Reply | undefined {
     return replyOf(this.#checker.stateOf(formatEntry(service, realServer)));
   }
 
   /** Returns the result of a TCP connection to the server's own address. */
-  portOf(service: string, realServer: string): Reply | undefined {
+  portResultOf(service: string, realServer: string): Reply | undefined {
     return replyOf(this.#checker.stateOf(checkId('port', service, realServer)));
   }
 
   /** Returns the result of the stand-in: a TCP connection from the VIP to a NAT server, which imitates a client. */
-  standInOf(service: string, realServer: string): Reply | undefined {
+  standInResultOf(service: string, realServer: string): Reply | undefined {
     return replyOf(this.#checker.stateOf(checkId('stand-in', service, realServer)));
   }
 
@@ -129,6 +129,7 @@ function listPortChecks(faults: readonly ServerFault[], desired: DesiredState): 
 }
 
 function replyOf(checkState: CheckState | undefined): Reply | undefined {
+  // `isProven` is false until a first probe has decided the state.
   if (checkState?.isProven !== true) return undefined;
   if (checkState.isUp) return isFailing(checkState) ? undefined : 'open';
   if (checkState.reason === 'ConnectionRefused') return 'closed';

@@ -1,6 +1,6 @@
 /**
- * Decides what a director announces, how it stands in the elections, and whether it is ready. A fault counts only
- * against a director that another one can replace, so a fault that all share changes nothing.
+ * Decides which VIPs a director announces, whether the VRRP elections should prefer another, and whether it is ready. A
+ * fault counts only against a director that another one can replace, so a fault that all share changes nothing.
  *
  * This one decision controls the routed VIPs (those announced by BGP), the heartbeat for keepalived, and `/readyz`.
  * Directors exchange only facts and never decisions, so that no two can each give way to the other.
@@ -26,9 +26,9 @@ export interface Fitness {
   readonly lostVips: readonly string[];
   /** The routed VIPs whose clients get only sorry servers, or servers that fail their checks. @default none */
   readonly fallbackVips?: readonly string[];
-  /** The pools, by name and family, that an established BGP session carries. */
+  /** The address pools, by name and family, that an established BGP session carries. */
   readonly announced: readonly string[];
-  /** The pools for which it has sessions, and none that is established. */
+  /** The address pools for which it has BGP sessions, and none that is established. */
   readonly interrupted: readonly string[];
 }
 
@@ -47,20 +47,20 @@ export interface FitnessFacts {
   };
   readonly others: readonly Fitness[];
   /** Whether a director sends no report, because it is down, behind a firewall, or of an earlier release. */
-  readonly hasSilent: boolean;
+  readonly hasSilentPeer: boolean;
   /** Whether another director has been the routed master for long enough to announce every VIP. */
   readonly hasOtherMaster: boolean;
   readonly isDrained: boolean;
   /**
-   * Whether the director ignores failed health checks because it seems isolated. The services of one namespace can
-   * cause that, whereas the fault `Isolated` takes more.
+   * Whether the director ignores failed health checks because it seems isolated. Silent servers in a single namespace
+   * can cause that, so it is weaker than the host fault `Isolated`.
    */
   readonly isIsolated: boolean;
-  /** Whether it should announce pools, and has no established session at all. */
+  /** Whether it should announce pools, and has no established BGP session at all. */
   readonly isCutOff: boolean;
   /** Whether the process has just started, on a host that announces no VIP. */
   readonly isJoining: boolean;
-  /** Whether it has just started, and has yet to ask BIRD. */
+  /** Whether it has just started, and has not yet read the state of the BGP sessions from BIRD. */
   readonly isBgpUnread: boolean;
   /**
    * How far apart in time two directors may notice that servers fail or recover: those of one VIP, or without the
@@ -78,14 +78,14 @@ export interface FitnessDecision {
   /** Why it cannot serve, unless it is drained. */
   readonly unfitReason: UnfitReason | undefined;
   /** If false, another director is preferred as the routed master. */
-  readonly mayKeepRouted: boolean;
+  readonly canBeRoutedMaster: boolean;
   /** Why this director leaves all clients to others. While it is set, `/readyz` fails. */
   readonly unfit: Problem | undefined;
   /**
    * Why this director could not replace another at the routers. While it is set, `/readyz` fails, so that a rollout
    * waits.
    */
-  readonly unrouted: string | undefined;
+  readonly bgpProblem: string | undefined;
   /** Since when another director has been fitter, by VIP or for the host. The next call needs it. */
   readonly behindSinceMs: ReadonlyMap<IpAddress | 'Host', number>;
 }
@@ -97,12 +97,12 @@ const isSubset = (some: readonly string[], all: readonly string[]) =>
   some.every((item) => all.includes(item));
 
 export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): FitnessDecision {
-  const { own, others, hasSilent, nowMs } = facts;
+  const { own, others, hasSilentPeer, nowMs } = facts;
   const peers = listEqualOrFitter(facts);
-  const fitter = peers.filter(({ faults }) => faults.length < own.faults.length);
+  const fitterPeers = peers.filter(({ faults }) => faults.length < own.faults.length);
   // A director can replace this one if it announces at least the same pools.
   const successors = peers.filter(({ announced }) => isSubset(own.announced, announced));
-  const hasFitterSuccessor = successors.some((successor) => fitter.includes(successor));
+  const hasFitterSuccessor = successors.some((successor) => fitterPeers.includes(successor));
   const listServedElsewhere = (name: 'lostVips' | 'fallbackVips'): readonly IpAddress[] => {
     const losses = own[name]?.length
       ? successors.map((successor) => new Set([...successor.lostVips, ...(successor[name] ?? [])]))
@@ -111,22 +111,23 @@ export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): Fitn
   };
   const servedElsewhere = [...listServedElsewhere('lostVips'), ...listServedElsewhere('fallbackVips')];
 
-  const behind = [...servedElsewhere, ...(fitter.length > 0 ? (['Host'] as const) : [])];
-  const behindSinceMs = new Map(behind.map((key) => [key, last?.behindSinceMs.get(key) ?? nowMs]));
+  // Where another director is fitter: for single VIPs, or for the whole host.
+  const behindKeys = [...servedElsewhere, ...(fitterPeers.length > 0 ? (['Host'] as const) : [])];
+  const behindSinceMs = new Map(behindKeys.map((key) => [key, last?.behindSinceMs.get(key) ?? nowMs]));
   const hasLasted = (vip?: IpAddress): boolean =>
     nowMs - (behindSinceMs.get(vip ?? 'Host') ?? nowMs) >= facts.skewMsOf(vip) + slackMs;
-  const fault = fitter.length > 0 && (facts.isJoining || hasLasted()) ? own.faults[0] : undefined;
+  const fault = fitterPeers.length > 0 && (facts.isJoining || hasLasted()) ? own.faults[0] : undefined;
 
   // The routed master withdraws nothing, so that outdated reports cannot leave a VIP without a route.
-  const mayLeave = facts.hasOtherMaster || (facts.isJoining && !own.isMaster);
-  const leaves =
+  const canWithdrawAll = facts.hasOtherMaster || (facts.isJoining && !own.isMaster);
+  const withdrawsAll =
     (facts.isDrained && !own.isMaster && !hasLastRoute(facts)) ||
-    (fault !== undefined && hasFitterSuccessor && mayLeave);
+    (fault !== undefined && hasFitterSuccessor && canWithdrawAll);
   const interruptedPool = own.interrupted.find((pool) =>
     successors.some(({ announced }) => announced.includes(pool)),
   );
   // Without any report, only the priorities of VRRP compare the directors.
-  const hasNoReports = hasSilent && others.length === 0;
+  const hasNoReports = hasSilentPeer && others.length === 0;
   const isBehind =
     (hasNoReports ? own.lostVips : servedElsewhere).length > 0 ||
     interruptedPool !== undefined ||
@@ -139,15 +140,15 @@ export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): Fitn
   const replacesDrained =
     unfitReason !== undefined && others.some(({ isMaster, isDrained }) => isMaster && isDrained === true);
   return {
-    withdrawn: leaves ? 'All' : new Set(facts.hasOtherMaster ? servedElsewhere.filter(hasLasted) : []),
+    withdrawn: withdrawsAll ? 'All' : new Set(facts.hasOtherMaster ? servedElsewhere.filter(hasLasted) : []),
     canServe,
     unfitReason,
-    mayKeepRouted: ((canServe && !isBehind) || replacesDrained) && !facts.isCutOff,
+    canBeRoutedMaster: ((canServe && !isBehind) || replacesDrained) && !facts.isCutOff,
     unfit: fault && {
       reason: fault,
       message: `This director leaves its clients to the others, because ${faultMessages[fault]}.`,
     },
-    unrouted: facts.isBgpUnread
+    bgpProblem: facts.isBgpUnread
       ? 'the BGP sessions are not known yet'
       : interruptedPool && 'another director announces a pool for which this one has no established session',
     behindSinceMs,
@@ -166,11 +167,11 @@ function findUnfitReason(
  * their BGP sessions. Open connections then depend on it.
  */
 function hasLastRoute({ own, others }: FitnessFacts): boolean {
-  const staying = others.filter(({ isServing, isMaster }) => isServing || isMaster);
+  const remainingPeers = others.filter(({ isServing, isMaster }) => isServing || isMaster);
   return (
     own.announced.length > 0 &&
-    staying.some(({ isMaster }) => isMaster) &&
-    staying.every(({ announced, interrupted }) => announced.length === 0 && interrupted.length > 0)
+    remainingPeers.some(({ isMaster }) => isMaster) &&
+    remainingPeers.every(({ announced, interrupted }) => announced.length === 0 && interrupted.length > 0)
   );
 }
 
@@ -178,11 +179,11 @@ function hasLastRoute({ own, others }: FitnessFacts): boolean {
  * Lists the serving directors that have no fault which this one lacks. If no reporting director is the master, a silent
  * one must have won the election. It counts as having no faults, because it would not have won with more.
  */
-function listEqualOrFitter({ own, others, hasSilent }: FitnessFacts): readonly Fitness[] {
-  const known = others.filter(({ isServing, faults }) => isServing && isSubset(faults, own.faults));
-  if (!hasSilent || [own, ...others].some(({ isMaster }) => isMaster)) return known;
+function listEqualOrFitter({ own, others, hasSilentPeer }: FitnessFacts): readonly Fitness[] {
+  const reportingPeers = others.filter(({ isServing, faults }) => isServing && isSubset(faults, own.faults));
+  if (!hasSilentPeer || [own, ...others].some(({ isMaster }) => isMaster)) return reportingPeers;
   return [
-    ...known,
+    ...reportingPeers,
     { ...own, faults: [], lostVips: [], fallbackVips: [], announced: [...own.announced, ...own.interrupted] },
   ];
 }

@@ -37,6 +37,7 @@ export interface FitnessOptions {
 }
 
 interface FitnessInput {
+  /** The objects as their source has supplied them. */
   readonly view: DesiredView;
   readonly declared: DesiredState;
   /** The desired state after health checks. */
@@ -50,7 +51,10 @@ interface FitnessInput {
  */
 const startupMs = 20_000;
 
-/** Collects the facts for `decideFitness`, and exchanges them with the other directors. */
+/**
+ * Collects the facts for `decideFitness`, and exchanges them with the other directors. Routed VIPs are those that are
+ * announced by routing (BGP), and not held by one VRRP master.
+ */
 export class FitnessMonitor {
   readonly #options: FitnessOptions;
   readonly #caches: Caches;
@@ -58,9 +62,9 @@ export class FitnessMonitor {
   readonly #routes: ServerRoutes;
   readonly #exchange: ReportExchange<'roles' | Exclude<keyof Fitness, `is${string}`>> | undefined;
   #startedMs: number | undefined;
-  #hasReadAll = false;
+  #hasReadAllObjects = false;
   #decision: FitnessDecision | undefined;
-  #logged = '';
+  #loggedReason = '';
   /** The services without a route to any server, as of the last `evaluate`. */
   unrouted: ReadonlyMap<string, true> = emptyMap;
 
@@ -81,22 +85,22 @@ export class FitnessMonitor {
     if (clusterDirectors !== undefined) peers?.followCluster(clusterDirectors);
     const directors =
       declared.vips.length === 0 ? [] : (clusterDirectors ?? configuration.failover?.directors ?? []);
-    const hasOthers = directors.length > 1;
-    this.unrouted = hasOthers ? this.#routes.check(effective, nowMs) : emptyMap;
+    const hasPeers = directors.length > 1;
+    this.unrouted = hasPeers ? this.#routes.check(effective, nowMs) : emptyMap;
     const ownFitness = this.#describeSelf(input);
-    const peerFitness = hasOthers ? this.#exchangeReports({ ...ownFitness, isDrained }) : [];
+    const peerFitness = hasPeers ? this.#exchangeReports({ ...ownFitness, isDrained }) : [];
     const hasBgp = bgp !== undefined && (view.resources.bgpPeers?.length ?? 0) > 0;
     const facts: FitnessFacts = {
       own: ownFitness,
       others: peerFitness,
-      hasSilent: peerFitness.length < directors.length - 1,
+      hasSilentPeer: peerFitness.length < directors.length - 1,
       hasOtherMaster: host.failover?.hasOtherRoutedMaster === true,
       isDrained,
       isIsolated: health.isolation !== undefined,
       isCutOff: isCutOffFromRouters(bgp?.state),
       isJoining:
         isStarting && ownFitness.faults.length > 0 && hasRoutedVips(declared) && !this.#isAnnouncing(),
-      isBgpUnread: isStarting && hasOthers && hasBgp && bgp.state === undefined,
+      isBgpUnread: isStarting && hasPeers && hasBgp && bgp.state === undefined,
       skewMsOf: (vip) => this.#skewMsOf(vip, input),
       nowMs,
     };
@@ -110,19 +114,23 @@ export class FitnessMonitor {
     const { isMaster = false, mustKeepRoutedVips = false } = host.failover ?? {};
     const caches = this.#caches;
     const isRouted = hasRoutedVips(declared);
-    const isolated = caches.memo(listIsolatedServices, health, { services: declared.services });
+    const isolatedServices = caches.memo(listIsolatedServices, health, { services: declared.services });
     const faults: HostFault[] = [];
     if (view.cluster?.facts.nodes?.[nodeName]?.isNetworkUnavailable === true)
       faults.push('NetworkUnavailable');
-    if (isolated === 'All') faults.push('Isolated');
-    const unreached = caches.join(either, [this.unrouted, isolated === 'All' ? emptyMap : isolated]);
-    this.#hasReadAll ||= view.isComplete;
+    if (isolatedServices === 'All') faults.push('Isolated');
+    const unreachedServices = caches.join(either, [
+      this.unrouted,
+      isolatedServices === 'All' ? emptyMap : isolatedServices,
+    ]);
+    this.#hasReadAllObjects ||= view.isComplete;
     return {
       // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
-      isServing: (this.#hasReadAll || isMaster) && !isDrained,
+      isServing: (this.#hasReadAllObjects || isMaster) && !isDrained,
+      // With routed VIPs, the master is the one director that VRRP elects never to withdraw them.
       isMaster: isRouted ? mustKeepRoutedVips : isMaster,
       faults,
-      lostVips: [...findLostVips(declared, effective, caches, unreached)],
+      lostVips: [...findLostVips(declared, effective, caches, unreachedServices)],
       fallbackVips: [
         ...findLostVips(declared, effective, this.#fallbackCaches, caches.map(ifNoServerUp, health.services)),
       ],
@@ -176,8 +184,8 @@ export class FitnessMonitor {
     const vips = withdrawn === 'All' ? [] : [...withdrawn];
     const reason =
       unfit?.message ?? (vips.length === 0 ? '' : `It reaches no real server of ${formatVips(vips)}.`);
-    if (reason === this.#logged) return;
-    this.#logged = reason;
+    if (reason === this.#loggedReason) return;
+    this.#loggedReason = reason;
     if (reason === '') logger.info('this director is as fit as the others again');
     else logger.warn('another director is fitter, and gets the clients', { reason });
   }

@@ -1,7 +1,7 @@
 import { formatObjectRef, type ObjectRef } from '#api';
 import { isEqualJson, type Logger, type Timers } from '#base';
 import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health/pure';
-import { readContent, type ReferencedContent, type ReferredKind } from './referenced-object.ts';
+import { readContent, type ReferencedContent, type ReferencedKind } from './referenced-object.ts';
 import type { ReferenceStore } from './reference-store.ts';
 
 export interface CheckReferencesOptions {
@@ -33,7 +33,7 @@ export interface ReferenceProblem {
 /** One key of one Secret or ConfigMap. */
 interface Reference {
   readonly field: 'caBundleRef' | 'clientCertificateRef';
-  readonly kind: ReferredKind;
+  readonly kind: ReferencedKind;
   readonly namespace: string;
   readonly name: string;
   readonly key: string;
@@ -44,7 +44,7 @@ type ReadFailure = Pick<ReferenceProblem, 'reason'> & { readonly text: string };
 
 /** The cached state of one Secret or ConfigMap. */
 interface ReferencedObject {
-  readonly kind: ReferredKind;
+  readonly kind: ReferencedKind;
   readonly namespace: string;
   readonly name: string;
   /** The keys that checks refer to. */
@@ -117,17 +117,18 @@ export class CheckReferences {
     const { tls } = spec;
     const references = tlsReferences(tls);
     if (tls === undefined || references === undefined) return spec;
-    const found = referencesOf({ namespace, references }).map((reference) => ({
+    const lookups = referencesOf({ namespace, references }).map((reference) => ({
       reference,
-      part: this.#objects.get(idOf(reference))?.values.get(reference.key),
+      value: this.#objects.get(idOf(reference))?.values.get(reference.key),
     }));
-    if (found.some(({ part }) => part === undefined)) return spec;
-    const revision = found
-      .map(({ reference, part }) => `${idOf(reference)} ${reference.key} ${part?.revision ?? 0}`)
+    if (lookups.some(({ value }) => value === undefined)) return spec;
+    const revision = lookups
+      .map(({ reference, value }) => `${idOf(reference)} ${reference.key} ${value?.revision ?? 0}`)
       .join(', ');
-    const last = this.#filledSpecs.get(spec);
-    if (last !== undefined && last.tls?.fetched?.revision === revision) return last;
-    const contents = found.flatMap(({ part }) => (part === undefined ? [] : [part.content]));
+    const lastFilledSpec = this.#filledSpecs.get(spec);
+    if (lastFilledSpec !== undefined && lastFilledSpec.tls?.fetched?.revision === revision)
+      return lastFilledSpec;
+    const contents = lookups.flatMap(({ value }) => (value === undefined ? [] : [value.content]));
     const caCertificates = contents.find((content) => content.kind === 'authorities');
     const certificate = contents.find((content) => content.kind === 'certificate');
     const fetched = {
@@ -186,12 +187,14 @@ export class CheckReferences {
   }
 
   async #read(referenced: ReferencedObject): Promise<void> {
-    const found = await this.#options.store
+    const response = await this.#options.store
       .get(referenced, referenced.keys)
       .catch((error: unknown) => ({ error }));
     if (this.#objects.get(idOf(referenced)) !== referenced) return;
     const hasChanged =
-      'error' in found ? this.#recordError(referenced, found.error) : this.#storeObject(referenced, found);
+      'error' in response
+        ? this.#recordError(referenced, response.error)
+        : this.#storeObject(referenced, response);
     const isUsable = referenced.failure === undefined && referenced.keyFailures.size === 0;
     this.#schedule(referenced, isUsable ? refreshMs : retryMs);
     if (!hasChanged) return;
@@ -204,7 +207,7 @@ export class CheckReferences {
     let hasChanged = referenced.failure !== undefined || !referenced.hasResult;
     referenced.hasResult = true;
     referenced.failure = undefined;
-    const before = [...referenced.keyFailures.values()].map(({ text }) => text).join();
+    const failuresBefore = [...referenced.keyFailures.values()].map(({ text }) => text).join();
     referenced.keyFailures.clear();
     for (const key of referenced.keys) {
       const reading = readContent(referenced.kind, object, key);
@@ -218,7 +221,9 @@ export class CheckReferences {
       referenced.values.set(key, { content: reading.content, revision: ++this.#lastRevision });
       hasChanged = true;
     }
-    return hasChanged || before !== [...referenced.keyFailures.values()].map(({ text }) => text).join();
+    return (
+      hasChanged || failuresBefore !== [...referenced.keyFailures.values()].map(({ text }) => text).join()
+    );
   }
 
   /** Records a failed request. @returns whether anything changed */

@@ -16,6 +16,7 @@ export interface ClosedPortsOptions {
   readonly isNeeded: (server: RealServerKey) => boolean;
   /**
    * Called when a port is found closed (`New`), has stayed closed for a while (`Lasting`), or is forgotten (undefined).
+   * @param name the server, as formatted by `formatRealServerKey`
    */
   readonly onChange: (name: string, refusal: RefusalState | undefined) => void;
 }
@@ -71,6 +72,7 @@ export class ClosedPorts {
     return closed !== undefined && this.#options.nowMs() - closed.sinceMs > durationMs;
   }
 
+  /** Tries to connect to the server's port. Concurrent calls for one server share one probe. */
   probe(server: RealServerKey): Promise<PortReply> {
     const name = formatRealServerKey(server);
     const known = this.#probes.get(name);

@@ -14,6 +14,7 @@ export function isWorse(a: DegradedService, b: DegradedService): boolean {
   return ranks[a.fault] > ranks[b.fault];
 }
 
+/** Whether a service with this fault still serves its clients. */
 export function canServe(reason: ServiceFault): boolean {
   return lookUpReason(reason).severity !== 'error';
 }

@@ -60,6 +60,7 @@ export interface StateWithHealth {
 
 /** The health data for the status. The object keeps its identity while nothing changes. */
 export interface HealthState {
+  /** The health of each service and its servers, which one reconcile keeps for the next. */
   readonly memory: HealthMemory;
   /** The services in which a server has weight 0 because it refuses connections. */
   readonly refusing: DesiredState['services'];
@@ -95,7 +96,10 @@ export interface HealthStats extends Pick<HealthState, 'memory' | 'refusing'> {
   readonly transitions: TransitionCounts;
   readonly totals: readonly ProbeTotals[];
   readonly prober: ProberHealth;
-  /** Returns the last probe of a server, keyed by `formatEntry`, or undefined if it has no running check. */
+  /**
+   * Returns the last probe of a server, or undefined if it has no running check.
+   * @param entry the keys of the service and the server, as joined by `formatEntry`
+   */
   recordOf(entry: string): ProbeRecord | undefined;
 }
 
@@ -118,10 +122,10 @@ type Table = Pick<IpvsTable, 'get' | 'entries'>;
 interface UnresolvedCheck {
   readonly check: CheckedServer['check'];
   /** The state in which the check starts once it can run. */
-  readonly beginning: CheckStart;
+  readonly start: CheckStart;
 }
 
-const latenessIntervalMs = 1000;
+const lateCheckIntervalMs = 1000;
 
 /**
  * Connects the reconcile loop to the prober: it tells the prober which real servers to check, and applies the results
@@ -134,8 +138,8 @@ export class DirectorHealth {
   #state: HealthState = noHealth;
   #lateness = { atMs: Number.NEGATIVE_INFINITY, isLate: false };
   /**
-   * The check states of servers that cannot be probed yet because the kernel lacks the route for the probe, keyed by
-   * `formatEntry`.
+   * The check states of servers that cannot be probed yet, keyed by `formatEntry`. A probe that is sent through the VIP
+   * needs a route: an IPVS service with a firewall mark that leads to this one server. The kernel still lacks it.
    */
   readonly #awaitingRoute = new Map<string, CheckState>();
   #uses: ReadonlyMap<string, readonly ReferenceUse[]> = emptyMap;
@@ -201,7 +205,7 @@ export class DirectorHealth {
 
   /** Recomputed at most once a second, because it iterates over all probes. */
   #isProberLate(nowMs: number): boolean {
-    if (nowMs - this.#lateness.atMs >= latenessIntervalMs)
+    if (nowMs - this.#lateness.atMs >= lateCheckIntervalMs)
       this.#lateness = { atMs: nowMs, isLate: this.#options.checkStates.proberHealth().overdue > 0 };
     return this.#lateness.isLate;
   }
@@ -243,10 +247,13 @@ export class DirectorHealth {
       ...this.#followReferences(caches.map(listReferenceUses, services)),
     ]);
     if (keys.size === 0) return keys;
-    const listIn = (map: typeof last) => [...keys].flatMap((key) => listCheckedServers(key, map?.get(key)));
-    const checked = new Map(listIn(services).map((server) => [server.entry, server]));
-    const goneEntries = listIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
-    const serversOfRemovedServices = listIn(last).filter(({ serviceKey }) => !services.has(serviceKey));
+    const listCheckedIn = (map: typeof last) =>
+      [...keys].flatMap((key) => listCheckedServers(key, map?.get(key)));
+    const checked = new Map(listCheckedIn(services).map((server) => [server.entry, server]));
+    const goneEntries = listCheckedIn(last).flatMap(({ entry }) => (checked.has(entry) ? [] : entry));
+    const serversOfRemovedServices = listCheckedIn(last).filter(
+      ({ serviceKey }) => !services.has(serviceKey),
+    );
     // A change of `portGrouping` replaces the IPVS services. Their servers then start as healthy as they were.
     const inheritedStates = describeFormerHealth(serversOfRemovedServices, this.#stateOf);
     for (const entry of goneEntries) {
@@ -255,10 +262,11 @@ export class DirectorHealth {
     }
     const { wasIsolated } = this.#options;
     const isFirst = last === undefined;
-    const moving = new Set(isFirst ? listMovingServers(table, desired) : []);
+    // The servers that still get clients from an IPVS service that a change of `portGrouping` replaces.
+    const regroupedEntries = new Set(isFirst ? listMovingServers(table, desired) : []);
     const describedChecks = describeChecks([...checked.values()], table, isFirst, {
       former: inheritedStates,
-      moving,
+      moving: regroupedEntries,
       wasIsolated,
     });
     const checks = describedChecks.flatMap((described) => {
@@ -309,9 +317,8 @@ export class DirectorHealth {
     if (references === undefined || tlsReferences(check.probe.spec.tls) === undefined) return check;
     const probe = this.#fillProbe(check.probe, server, references);
     const start =
-      before !== undefined && isEqualJson(before.check, server.check) ? before.beginning : check.start;
-    if (probe === check.probe)
-      this.#unresolvedChecks.set(check.id, { check: server.check, beginning: start });
+      before !== undefined && isEqualJson(before.check, server.check) ? before.start : check.start;
+    if (probe === check.probe) this.#unresolvedChecks.set(check.id, { check: server.check, start });
     return { ...check, probe, start };
   }
 

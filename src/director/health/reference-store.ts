@@ -2,11 +2,11 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { configMapType, secretType } from '#cluster';
 import { isKubeError, type KubeClient, type KubeObject } from '#kube';
-import type { ReferredKind } from './referenced-object.ts';
+import type { ReferencedKind } from './referenced-object.ts';
 
 /** Names a Secret or ConfigMap that health checks refer to. */
-export interface ReferredName {
-  readonly kind: ReferredKind;
+export interface ReferencedName {
+  readonly kind: ReferencedKind;
   readonly namespace: string;
   readonly name: string;
 }
@@ -20,11 +20,11 @@ export interface ReferenceFailure {
 /** Where the certificates and keys of health checks, and the passwords of BGPPeers, come from. */
 export interface ReferenceStore {
   /** @param keys the entries to read, besides those of a TLS Secret */
-  get(object: ReferredName, keys: ReadonlySet<string>): Promise<KubeObject>;
+  get(object: ReferencedName, keys: ReadonlySet<string>): Promise<KubeObject>;
   /** Returns the object's name for messages. */
-  nameOf(object: ReferredName): string;
+  nameOf(object: ReferencedName): string;
   /** Interprets an error from `get`. Returns undefined if it is inconclusive, so the object may still exist. */
-  explain(error: unknown, object: ReferredName): ReferenceFailure | undefined;
+  explain(error: unknown, object: ReferencedName): ReferenceFailure | undefined;
   /** The reason that messages give after an inconclusive error. */
   readonly unavailableReason: string;
 }
@@ -33,8 +33,8 @@ const requestTimeoutMs = 5000;
 const types = { ConfigMap: configMapType, Secret: secretType } as const;
 
 /** Returns a store that reads Secrets and ConfigMaps from the API server. */
-export function referencesOfCluster(client: Pick<KubeClient, 'get'>): ReferenceStore {
-  const nameOf = ({ kind, name }: ReferredName): string => `${kind} ${name}`;
+export function createClusterReferenceStore(client: Pick<KubeClient, 'get'>): ReferenceStore {
+  const nameOf = ({ kind, name }: ReferencedName): string => `${kind} ${name}`;
   return {
     get: ({ kind, namespace, name }) =>
       client.get(types[kind], { namespace, name }, { timeoutMs: requestTimeoutMs }),
@@ -59,8 +59,8 @@ export function referencesOfCluster(client: Pick<KubeClient, 'get'>): ReferenceS
  * Returns a store that reads `NAMESPACE/NAME/ENTRY` files, laid out as Kubernetes mounts a Secret or ConfigMap.
  * Manifests are therefore the same with and without a cluster, and contain no private keys.
  */
-export function referencesOfFolder(root: string): ReferenceStore {
-  const pathOf = ({ namespace, name }: ReferredName): string => join(root, namespace, name);
+export function createFolderReferenceStore(root: string): ReferenceStore {
+  const pathOf = ({ namespace, name }: ReferencedName): string => join(root, namespace, name);
   return {
     get: async (object, keys) => {
       const folder = pathOf(object);

@@ -13,7 +13,7 @@ export type ReferencedContent =
 export type ContentResult =
   { readonly ok: true; readonly content: ReferencedContent } | { readonly ok: false; readonly why: string };
 
-export type ReferredKind = 'ConfigMap' | 'Secret';
+export type ReferencedKind = 'ConfigMap' | 'Secret';
 
 /** The same size limit as for the inline field `caBundle` of a health check. */
 const maxBundleLength = 262_144;
@@ -23,12 +23,12 @@ const tlsSecretType = 'kubernetes.io/tls';
  * Reads the value that a check needs from a Secret or ConfigMap.
  * @param key the key in a ConfigMap; a Secret has fixed keys
  */
-export function readContent(kind: ReferredKind, object: KubeObject, key: string): ContentResult {
+export function readContent(kind: ReferencedKind, object: KubeObject, key: string): ContentResult {
   return kind === 'ConfigMap' ? readCaCertificates(object, key) : readCertificate(object);
 }
 
 function readCaCertificates(object: KubeObject, key: string): ContentResult {
-  const pem = entryOf(object, key);
+  const pem = readDataEntry(object, key);
   if (pem === undefined) return { ok: false, why: `has no entry ${key}` };
   if (pem.length > maxBundleLength)
     return { ok: false, why: `holds more than ${maxBundleLength} characters in its entry ${key}` };
@@ -40,15 +40,16 @@ function readCaCertificates(object: KubeObject, key: string): ContentResult {
 
 function readCertificate(object: KubeObject): ContentResult {
   if (object['type'] !== tlsSecretType) return { ok: false, why: `is not of type ${tlsSecretType}` };
-  const certificate = decode(entryOf(object, 'tls.crt'));
-  const key = decode(entryOf(object, 'tls.key'));
+  const certificate = decode(readDataEntry(object, 'tls.crt'));
+  const key = decode(readDataEntry(object, 'tls.key'));
   const why = validateKeyPair(certificate, key);
   return why === undefined
     ? { ok: true, content: { kind: 'certificate', certificate, key } }
     : { ok: false, why };
 }
 
-export function entryOf({ data }: KubeObject, key: string): string | undefined {
+/** Returns the value of one key in the `data` of a Secret or ConfigMap. */
+export function readDataEntry({ data }: KubeObject, key: string): string | undefined {
   if (typeof data !== 'object' || data === null || !Object.hasOwn(data, key)) return undefined;
   const value: unknown = Reflect.get(data, key);
   return typeof value === 'string' ? value : undefined;

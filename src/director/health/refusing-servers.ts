@@ -201,8 +201,8 @@ export class RefusingServers {
     const servers = listWeightedNatServers(service).toSorted((a, b) => Number(isOut(a)) - Number(isOut(b)));
     const replies = new Map<RealServerKey, Promise<PortReply>>();
     let hasAccepted = false;
-    for (const part of splitIntoChunks(servers, serversProbedAtOnce)) {
-      for (const server of part) replies.set(server, closedPorts.probe(server));
+    for (const batch of splitIntoChunks(servers, serversProbedAtOnce)) {
+      for (const server of batch) replies.set(server, closedPorts.probe(server));
       hasAccepted = await isAnyAccepted([...replies.values()]);
       if (hasAccepted) break;
     }
@@ -250,7 +250,7 @@ function listWeightedNatServers({ realServers }: DesiredVirtualService): readonl
 /** Resolves as soon as one probe is accepted, without waiting for the servers that do not reply. */
 function isAnyAccepted(replies: readonly Promise<PortReply>[]): Promise<boolean> {
   const { promise, resolve } = Promise.withResolvers<boolean>();
-  const seen = replies.map((reply) => reply.then((result) => result === 'Accepted' && resolve(true)));
-  void Promise.all(seen).then(() => resolve(false));
+  const checks = replies.map((reply) => reply.then((result) => result === 'Accepted' && resolve(true)));
+  void Promise.all(checks).then(() => resolve(false));
   return promise;
 }

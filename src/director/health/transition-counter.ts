@@ -13,7 +13,10 @@ export interface TransitionCounts {
   readonly down: Readonly<Record<DownReason, number>>;
 }
 
-/** Counts health transitions between reconciles. Unchanged services keep their identity and are skipped. */
+/**
+ * Counts how often real servers go up and down between reconciles. Unchanged services keep their identity and are
+ * skipped.
+ */
 export class TransitionCounter {
   readonly #up: Record<UpReason, number> = { Passed: 0, Unchecked: 0 };
   readonly #down: Record<DownReason, number>;
@@ -31,8 +34,8 @@ export class TransitionCounter {
     for (const { oldValue: last, newValue: health } of listEdits(before.services, after.services)) {
       if (last === undefined || health === undefined) continue;
       for (const [serverKey, server] of health.servers) {
-        const was = last.servers.get(serverKey);
-        if (was !== undefined && was.isUp !== server.isUp) this.#count(server);
+        const previous = last.servers.get(serverKey);
+        if (previous !== undefined && previous.isUp !== server.isUp) this.#count(server);
       }
     }
   }

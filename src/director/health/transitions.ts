@@ -35,7 +35,11 @@ export interface Transition {
  */
 const expectedFailure = { type: 'Normal', message: undefined } as const;
 
-/** Finds the transitions of servers and quorums from one reconcile to the next. */
+/**
+ * Finds the transitions of servers and services from one reconcile to the next. A service has its quorum while enough
+ * of its servers are up. In panic mode (`isPanicking`), so few are up that the health checks are ignored. The `base` of
+ * a `ServiceHealth` is the service as the objects declare it.
+ */
 export class HealthTransitions {
   #last: HealthMemory = noHealthMemory;
   /**
@@ -128,22 +132,23 @@ function* compareServers(
   { base, servers }: ServiceHealth,
 ): Generator<Transition> {
   for (const [realServer, health] of servers) {
-    const was = last?.servers.get(realServer);
+    const previous = last?.servers.get(realServer);
     const state = stateOf(health);
     // A new server that starts as up has not changed.
-    if (state === 'Unprobed' || state === (was === undefined ? 'Up' : stateOf(was))) continue;
+    if (state === 'Unprobed' || state === (previous === undefined ? 'Up' : stateOf(previous))) continue;
     const server = base.realServers.get(realServer);
     if (server === undefined) continue;
     const { cause, ...transition } =
       state === 'Up'
         ? describeUp(server)
         : describeDown(server, health, base.policy.expectedUp !== undefined);
-    // A server that comes up for the first time is only logged, because such events would crowd out the others.
-    const isEvent = state === 'Down' || was?.checkState?.isProven === true;
+    // A server that comes up at its first probe is only logged, because such events would crowd out the others.
+    // `isProven` means that a probe has already decided the server's state.
+    const isEvent = state === 'Down' || previous?.checkState?.isProven === true;
     const message = isEvent ? `${realServer} is ${state.toLowerCase()}: ${cause}.` : undefined;
     const reason = state === 'Down' ? health.checkState?.reason : undefined;
     const keys = { ipvsService, realServer, cause, ...(reason !== undefined && { reason }) };
-    const isSwitchStarting = was?.isUp !== true && state === 'Down' && isSwitchServer(server.owner);
+    const isSwitchStarting = previous?.isUp !== true && state === 'Down' && isSwitchServer(server.owner);
     yield { ...transition, owner: base.owner, message, keys, ...(isSwitchStarting && expectedFailure) };
   }
 }
@@ -162,7 +167,7 @@ function describeDown(
   hasStandbys: boolean,
 ): ServerTransition {
   // Two failures are expected, and are no warning: that of a terminating pod, and that of a database primary that has
-  // become a replica, which declines the check.
+  // become a replica (a standby), which responds to the check that it wants no clients.
   const isLeaving = server.intent !== 'Serving' && server.intent !== 'Drained' && !server.isSorry;
   const isExpected = isLeaving || (hasStandbys && isDeclined(health.checkState?.reason));
   const cause = describeFailure(server, health) ?? 'it has failed too often';

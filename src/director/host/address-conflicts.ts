@@ -40,9 +40,12 @@ interface Holder {
  * Detects duplicate addresses: it probes a VIP before binding it, and listens for announcements of other hosts while it
  * is bound. An on-link VIP is bound only if no other host replies for it. A VIP that this process has bound before is
  * not probed again, so that a repair is immediate. All times are monotonic, in milliseconds.
+ *
+ * A binding with `announce` is on an uplink, where the VIP is announced by ARP or NDP. A VIP with `isDual` has two
+ * bindings: that one, and another on `lvs0`.
  */
 export class AddressConflicts {
-  readonly #link: Pick<
+  readonly #hostNetwork: Pick<
     HostNetwork,
     'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
   >;
@@ -66,12 +69,15 @@ export class AddressConflicts {
    * @param isProbing if false, VIPs are bound without a probe, and are probed only after another host announces them
    */
   constructor(
-    link: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'>,
+    hostNetwork: Pick<
+      HostNetwork,
+      'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
+    >,
     isProbing = true,
     observeNeighbours: HostNetwork['routes']['listAllNeighbours'] = () => [],
   ) {
     this.#observeNeighbours = observeNeighbours;
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
     this.#isProbing = isProbing;
   }
 
@@ -181,7 +187,7 @@ export class AddressConflicts {
    * Collects the announcements of other hosts, and probes again for addresses that were in use. Call it once a second.
    */
   check(nowMs: number): void {
-    const heard = this.#link.receiveAddressClaims((ip) => this.#bound.get(ip)?.announce === true);
+    const heard = this.#hostNetwork.receiveAddressClaims((ip) => this.#bound.get(ip)?.announce === true);
     const conflicts = new Map(
       [...this.#announcedByOthers].filter(
         ([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < conflictMs,
@@ -226,7 +232,7 @@ export class AddressConflicts {
     if (this.#unprobed.length === 0) return;
     const batch = this.#unprobed.slice(0, probesPerCheck);
     this.#unprobed = this.#unprobed.slice(probesPerCheck);
-    this.#link.probeDuplicates(batch.filter(({ vip }) => this.#bound.has(vip)));
+    this.#hostNetwork.probeDuplicates(batch.filter(({ vip }) => this.#bound.has(vip)));
   }
 
   /** Sends, repeats and evaluates probes. @returns the addresses for which no other host replied in time */
@@ -236,8 +242,11 @@ export class AddressConflicts {
     starting?: ReadonlySet<IpAddress>,
   ): ReadonlySet<IpAddress> {
     if (bindings.length === 0) return new Set();
-    const open = bindings.filter(({ vip }) => this.#pendingProbes.has(vip));
-    const replies = open.length === 0 ? new Map<VipBinding, string>() : this.#link.listProbeReplies(open);
+    const probedBindings = bindings.filter(({ vip }) => this.#pendingProbes.has(vip));
+    const replies =
+      probedBindings.length === 0
+        ? new Map<VipBinding, string>()
+        : this.#hostNetwork.listProbeReplies(probedBindings);
     const free = new Set<IpAddress>();
     const toProbe: VipBinding[] = [];
     for (const binding of bindings) {
@@ -260,18 +269,18 @@ export class AddressConflicts {
         this.#pendingProbes.set(binding.vip, { ...pending, isRepeated: true });
       }
     }
-    if (toProbe.length > 0) this.#link.probeForVips(toProbe);
+    if (toProbe.length > 0) this.#hostNetwork.probeForVips(toProbe);
     return free;
   }
 
-  #setHeldByOthers(taken: ReadonlyMap<IpAddress, Holder>): void {
-    if (!isSameMap(hardwareAddresses(taken), hardwareAddresses(this.#heldByOthers))) {
+  #setHeldByOthers(holders: ReadonlyMap<IpAddress, Holder>): void {
+    if (!isSameMap(hardwareAddresses(holders), hardwareAddresses(this.#heldByOthers))) {
       this.#changes++;
       this.#addressesOfOthers = listForeignAddresses(
-        [...taken].map(([ip, { hardwareAddress }]) => ({ ip, hardwareAddress })),
+        [...holders].map(([ip, { hardwareAddress }]) => ({ ip, hardwareAddress })),
       );
     }
-    this.#heldByOthers = taken;
+    this.#heldByOthers = holders;
   }
 }
 

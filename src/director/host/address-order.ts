@@ -16,8 +16,12 @@ export function findLeadingVips(
   const candidates = addresses.filter(
     ({ family, device, ip }) => family === 'IPv4' && isAnnouncedOn(device) && !ip.startsWith('169.254.'),
   );
-  return [...Map.groupBy(candidates, ({ device }) => device).values()].flatMap((ofDevice) => {
-    const own = ofDevice.findIndex((address) => address.prefixLength < 32 && !isVip(address));
-    return ofDevice.filter((address, index) => index < own && address.prefixLength === 32 && isVip(address));
+  return [...Map.groupBy(candidates, ({ device }) => device).values()].flatMap((deviceAddresses) => {
+    const ownAddressIndex = deviceAddresses.findIndex(
+      (address) => address.prefixLength < 32 && !isVip(address),
+    );
+    return deviceAddresses.filter(
+      (address, index) => index < ownAddressIndex && address.prefixLength === 32 && isVip(address),
+    );
   });
 }

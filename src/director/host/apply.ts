@@ -86,11 +86,12 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   };
   /** The services with a change that failed or awaits a retry. */
   const blocked = new Set<string>();
-  const restricted = findRestrictedServers(changes, observed);
-  const dueChanges = selectDue(moveBehindRules(changes, restricted), gate, nowMs, blocked);
+  // The changes that give a service with source ranges its first servers. They must wait for the iptables rules.
+  const restrictedChanges = findRestrictedServers(changes, observed);
+  const dueChanges = selectDue(moveAfterPacketRules(changes, restrictedChanges), gate, nowMs, blocked);
   let hasWrittenRules = !changes.some(({ type }) => type === 'setPacketRules');
   const isReady = (change: Change): boolean =>
-    restricted.has(change) || 'awaitsRules' in change
+    restrictedChanges.has(change) || 'awaitsRules' in change
       ? hasWrittenRules
       : !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired);
   let waiting = changes.length - dueChanges.length;
@@ -108,7 +109,11 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
       if (change.type === 'ipvs' && outcome !== 'done') blocked.add(serviceOf(change));
     });
   }
-  return { applied, failures: [...failures, ...listRestrictedFailures(restricted, failures)], waiting };
+  return {
+    applied,
+    failures: [...failures, ...listRestrictedFailures(restrictedChanges, failures)],
+    waiting,
+  };
 }
 
 /**
@@ -116,7 +121,7 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
  * for each of them, so that the status names the service.
  */
 function listRestrictedFailures(
-  restricted: ReadonlySet<Change>,
+  restrictedChanges: ReadonlySet<Change>,
   failures: readonly ChangeFailure[],
 ): ChangeFailure[] {
   const code = failures.find(({ change }) => change.type === 'setPacketRules')?.error.code;
@@ -126,7 +131,7 @@ function listRestrictedFailures(
     code,
     'Its servers get no clients until the director can write the iptables rules for its source ranges.',
   );
-  return [...Map.groupBy(restricted, serviceOf).values()].flatMap(([change]) =>
+  return [...Map.groupBy(restrictedChanges, serviceOf).values()].flatMap(([change]) =>
     change?.type === 'ipvs'
       ? { change, error, key: formatChangeKey(change), owner: change.owner, isNew: false }
       : [],
@@ -164,7 +169,7 @@ export function countByReason(result: ApplyResult): Record<string, number> {
   return counts;
 }
 
-function moveBehindRules(changes: readonly Change[], moved: ReadonlySet<Change>): readonly Change[] {
+function moveAfterPacketRules(changes: readonly Change[], moved: ReadonlySet<Change>): readonly Change[] {
   if (moved.size === 0) return changes;
   return changes
     .filter((change) => !moved.has(change))

@@ -17,7 +17,10 @@ export class ClientMonitor {
     this.#traffic = traffic;
   }
 
-  /** Whether packets have arrived in the last few seconds. @param isMaster if false, nothing is read */
+  /**
+   * Whether packets have arrived in the last few seconds.
+   * @param isMaster whether this director is a VRRP master; if not, nothing is read
+   */
   hasClients(isMaster: boolean, { services }: DesiredState, nowMs: number): boolean {
     const last = this.#last;
     if (!isMaster) {

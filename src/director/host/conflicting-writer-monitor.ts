@@ -21,7 +21,7 @@ export class ConflictingWriterMonitor {
   readonly #host: Host;
   readonly #logger: Logger;
   #state: RepairLog = noRepairs;
-  #logged: ReadonlySet<string> = new Set();
+  #loggedEntries: ReadonlySet<string> = new Set();
 
   constructor(host: Host, logger: Logger) {
     this.#host = host;
@@ -42,16 +42,16 @@ export class ConflictingWriterMonitor {
     this.#state = recordRepairs(this.#state, repaired, nowMs);
     const contested = this.#contested;
     // The warning is logged once per entry, not once per repair.
-    if (contested.some((entry) => !this.#logged.has(entry)))
+    if (contested.some((entry) => !this.#loggedEntries.has(entry)))
       this.#logger.warn('another program changes entries of this director', { detail: this.describe() });
-    this.#logged = new Set(contested);
+    this.#loggedEntries = new Set(contested);
   }
 
   get #contested(): readonly string[] {
     return [...new Set([...this.#state.contested, ...this.#host.repairLog.contested])].toSorted();
   }
 
-  /** The message of the condition; undefined while no entry is contested. */
+  /** Returns the message for the director's status, or undefined while no entry is contested. */
   describe(): string | undefined {
     if (this.#contested.length === 0) return undefined;
     return describeConflictingWriter(this.#contested, {

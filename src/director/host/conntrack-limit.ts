@@ -24,8 +24,8 @@ export function recommendConntrackLimit(memoryBytes = totalmem()): number {
 }
 
 /**
- * Raises the limit of a conntrack table that is in use. It must never be lowered, so it is not part of the sysctl
- * profile, which is restored by a cleanup and after a reboot.
+ * Raises the limit of a conntrack table that is in use. The limit must never be lowered, so it is not among the
+ * director's other sysctls, whose old values are restored by a cleanup and after a reboot.
  */
 export class ConntrackLimit {
   readonly #configuration: Pick<DirectorConfiguration, 'sysctlRoot' | 'sysctls'>;
@@ -55,6 +55,7 @@ export class ConntrackLimit {
     // The limit belongs to the first network namespace, and is read-only in all others.
     if (((statSync(join(sysctlRoot, limitPath), { throwIfNoEntry: false })?.mode ?? 0) & 0o200) === 0)
       return undefined;
+    // With `sysctls: Report`, the director may not write any sysctl.
     if (sysctls === 'Report') return this.#recommendedLimit;
     const wantedBuckets = this.#recommendedLimit / entriesPerBucket;
     if (buckets < wantedBuckets) folder.apply(new Map([[bucketsPath, String(wantedBuckets)]]));

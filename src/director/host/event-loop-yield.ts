@@ -13,6 +13,7 @@ export class EventLoopYield {
     this.#beganMs = clock.monotonicMs();
   }
 
+  /** Runs a generator to its end. Each of its `yield`s marks a point at which other work may run. */
   async run<Result>(work: Sliced<Result>): Promise<Result> {
     for (;;) {
       const step = work.next();

@@ -21,6 +21,7 @@ import {
 } from '#host-network/pure';
 import type { ClusterFacts, DirectorFacts, Uplink } from '#plan';
 
+/** What the director has observed of its host, together with its configuration. */
 export interface FactsInput extends Pick<
   DirectorFacts,
   'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall' | 'stateRules'
@@ -29,11 +30,15 @@ export interface FactsInput extends Pick<
   readonly addresses: readonly ObservedAddress[];
   readonly ownedVips: readonly VipBinding[];
   readonly nextHops: readonly IpAddress[];
+  /** Desired VIPs that other hosts hold. */
   readonly addressesOfOthers: readonly IpAddress[];
+  /** The chains in which other programs' iptables rules deny packets. */
   readonly denyingChains: readonly HostChain[];
-  /** @default false */
+  /** Whether a SYN flood is under way. @default false */
   readonly isFlooded?: boolean | undefined;
+  /** Whether the kernel supports the macvlan devices through which pods on directors are reached. */
   readonly hasNodePaths?: boolean | undefined;
+  /** The memory that the kernel keeps free for itself, in pages. */
   readonly reservedPages: number | undefined;
   readonly ftpPorts?: readonly number[] | undefined;
   readonly vrrpPeers?: readonly IpAddress[] | undefined;
@@ -51,26 +56,28 @@ export interface FactsInput extends Pick<
  */
 export function computeFacts(input: FactsInput): DirectorFacts {
   const { addresses, links, ownedVips, configuration } = input;
-  // An address in the ledger remains a VIP even if it was re-added manually, because it may be serving.
-  const unmarked = new Set(
+  // The director marks its VIPs with an address protocol number. An address in the ledger (`ownedVips`) remains a VIP
+  // even if it was re-added manually without that mark, because it may be serving.
+  const unmarkedIps = new Set(
     addresses.filter(({ protocol }) => protocol !== vipAddressProtocol).map(({ ip }) => ip),
   );
-  const listed = new Set(
-    ownedVips.filter(({ vip }) => unmarked.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
+  const unmarkedVipKeys = new Set(
+    ownedVips.filter(({ vip }) => unmarkedIps.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
   );
   const isOwnedVip = ({ ip, device, protocol }: ObservedAddress): boolean =>
-    protocol === vipAddressProtocol || listed.has(`${ip} ${device}`);
+    protocol === vipAddressProtocol || unmarkedVipKeys.has(`${ip} ${device}`);
+  // The addresses of `failover.adoptAddresses`, which the director takes over as VIPs, are not the host's own either.
   const hostAddresses = withoutAdoptable(addresses, configuration.failover).filter(
     (address) => !isOwnedVip(address),
   );
   const uplinks = computeUplinks(links, hostAddresses, configuration);
   // The interface of each pod has a link-local address, which can be neither a VIP nor a real server.
-  const usable = hostAddresses.filter(
+  const usableAddresses = hostAddresses.filter(
     ({ ip, device }) => !isLinkLocal(ip) || uplinks.some(({ name }) => name === device),
   );
   return {
-    ownAddresses: [...new Set(usable.map((address) => address.ip))].toSorted(),
-    additionalAddresses: input.cluster === undefined ? listAdditional(hostAddresses, uplinks) : [],
+    ownAddresses: [...new Set(usableAddresses.map((address) => address.ip))].toSorted(),
+    additionalAddresses: input.cluster === undefined ? listSecondaryAddresses(hostAddresses, uplinks) : [],
     directReturnAddresses:
       (input.cluster ?? configuration.failover?.directors) === undefined
         ? []
@@ -102,8 +109,8 @@ export function computeFacts(input: FactsInput): DirectorFacts {
 }
 
 /**
- * Describes the host's firewalls for the plan. If the director may not open a firewall, that sees all our packets, and
- * is assumed to drop those that conntrack finds invalid.
+ * Describes the host's firewalls for the plan. If the configuration forbids the director to open a firewall, all our
+ * packets pass through that firewall's rules. It is then assumed to drop those that conntrack finds invalid.
  */
 function describeFirewalls({
   configuration,
@@ -121,7 +128,7 @@ function describeFirewalls({
   };
 }
 
-/** Returns undefined for a director that has no others. */
+/** Returns the list of all directors with their failover settings, or undefined if there is no other director. */
 export function describeFailover(
   { failover }: DirectorConfiguration,
   cluster?: ClusterFacts,
@@ -141,10 +148,10 @@ function listLoopbackVips(
   addresses: readonly ObservedAddress[],
   uplinks: readonly Uplink[],
 ): readonly IpAddress[] {
-  const elsewhere = new Set(addresses.flatMap(({ ip, device }) => (device === 'lo' ? [] : [ip])));
+  const ipsOnOtherDevices = new Set(addresses.flatMap(({ ip, device }) => (device === 'lo' ? [] : [ip])));
   return addresses
     .map(({ ip }) => ip)
-    .filter((ip) => !elsewhere.has(ip) && findUplink(ip, uplinks) !== undefined)
+    .filter((ip) => !ipsOnOtherDevices.has(ip) && findUplink(ip, uplinks) !== undefined)
     .toSorted();
 }
 
@@ -161,7 +168,7 @@ function listOtherDirectors(
  * IPv4 subnet. VRRP daemons and network configurations add VIPs in this way, while the primary address is the host's
  * own.
  */
-function listAdditional(
+function listSecondaryAddresses(
   addresses: readonly ObservedAddress[],
   uplinks: readonly Uplink[],
 ): readonly IpAddress[] {
@@ -196,9 +203,9 @@ export function computeUplinks(
   const uplinks = new Map(found.map((uplink) => [uplink.name, uplink]));
   for (const { name, addresses } of configuration.failover?.interfaces ?? []) {
     const link = links.find((candidate) => candidate.name === name && candidate.isUp);
-    const outside = addresses.filter((ip) => findUplink(ip, found) === undefined);
-    if (link === undefined || outside.length === 0) continue;
-    const added = outside.map((address) => ({ address, prefixLength: ipBits(ipFamily(address)) }));
+    const outsideAddresses = addresses.filter((ip) => findUplink(ip, found) === undefined);
+    if (link === undefined || outsideAddresses.length === 0) continue;
+    const added = outsideAddresses.map((address) => ({ address, prefixLength: ipBits(ipFamily(address)) }));
     uplinks.set(name, { name, mtu: link.mtu, subnets: [...(uplinks.get(name)?.subnets ?? []), ...added] });
   }
   return [...uplinks.values()];

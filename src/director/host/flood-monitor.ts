@@ -4,7 +4,10 @@ import type { ConnectionFiles } from './connection-files.ts';
 
 /** The connection table is sampled after this many new connections. */
 const checkAfterConnections = 2000;
-/** A sample ends with the step that reaches either limit. A large table that is nearly empty is slowest to read. */
+/**
+ * The connection table is read in chunks, and a sample ends with the chunk that reaches either limit. A large table
+ * that is nearly empty is slowest to read.
+ */
 const sampleLimits = { entries: 1900, ms: 250 };
 /** Fewer half-open connections than this use negligible memory. */
 const minHalfOpen = 500;
@@ -38,7 +41,10 @@ export class FloodMonitor {
     return this.#isFlooded;
   }
 
-  /** Starts a sample if one is due. Its result counts from the next call on. @param nowMs monotonic */
+  /**
+   * Starts a sample if one is due. Its result counts from the next call on.
+   * @param nowMs monotonic
+   */
   check(nowMs: number): void {
     if (!this.#isSampling && this.#isSampleDue()) void this.#sample(nowMs);
     const isFlooded = nowMs < this.#isFloodedUntilMs;

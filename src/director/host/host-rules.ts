@@ -18,7 +18,7 @@ type RulesState = Pick<
 
 /** Reads and writes the director's iptables rules, and notices the firewalls of other programs. */
 export class HostRules {
-  readonly #link: HostNetwork;
+  readonly #hostNetwork: HostNetwork;
   readonly #rules: Pick<HostNetwork, 'observePacketRules' | 'writePacketRules'>;
   readonly #isOff: boolean;
   #state: RulesState = { packetRules: undefined, denyingChains: [], firewalls: [], needsTrackedPeers: false };
@@ -28,12 +28,12 @@ export class HostRules {
    * The rules that were last written, or else first found. The director's table in nftables is built from them, so that
    * it stays intact when another program reloads iptables.
    */
-  #intended: PacketRules | undefined;
+  #intendedRules: PacketRules | undefined;
   #hasEnabledConntrack = false;
 
-  constructor({ link, failover, configuration }: HostOptions) {
-    this.#link = link;
-    this.#rules = failover?.packetRules ?? link;
+  constructor({ hostNetwork, failover, configuration }: HostOptions) {
+    this.#hostNetwork = hostNetwork;
+    this.#rules = failover?.packetRules ?? hostNetwork;
     this.#isOff = configuration.netfilter === 'Off';
   }
 
@@ -41,7 +41,10 @@ export class HostRules {
     return this.#state;
   }
 
-  /** @returns whether `state` has changed */
+  /**
+   * Reads the iptables rules and the firewalls of other programs.
+   * @returns whether `state` has changed
+   */
   observe(isFull: boolean): boolean {
     const last = this.#state;
     if (this.#isOff) {
@@ -49,19 +52,19 @@ export class HostRules {
       return false;
     }
     const packetRules = this.#read(isFull);
-    const denyingChains = keepIfEqual(last.denyingChains, this.#link.netfilter.denyingChains);
-    const firewalls = this.#link.listFirewalls();
-    if (packetRules !== undefined && hasTrait(packetRules, 'vips')) this.#intended ??= packetRules;
+    const denyingChains = keepIfEqual(last.denyingChains, this.#hostNetwork.netfilter.denyingChains);
+    const firewalls = this.#hostNetwork.listFirewalls();
+    if (packetRules !== undefined && hasTrait(packetRules, 'vips')) this.#intendedRules ??= packetRules;
     const natTables = keepIfEqual(last.natTables, this.#syncNftables());
-    const needsTrackedPeers = this.#link.netfilter.needsTrackedPeers;
-    const stateRules = keepIfEqual(last.stateRules, this.#link.listStateRules());
-    const refusedChains = keepIfEqual(last.refusedChains, this.#link.listRejectedChains());
+    const needsTrackedPeers = this.#hostNetwork.netfilter.needsTrackedPeers;
+    const stateRules = keepIfEqual(last.stateRules, this.#hostNetwork.listStateRules());
+    const refusedChains = keepIfEqual(last.refusedChains, this.#hostNetwork.listRejectedChains());
     this.#state = {
       packetRules,
       denyingChains,
       inputFirewalls: this.#inputFirewalls,
-      otherFirewalls: this.#link.netfilter.otherFirewalls,
-      unreadableTables: keepIfEqual(last.unreadableTables, this.#link.netfilter.unreadableTables),
+      otherFirewalls: this.#hostNetwork.netfilter.otherFirewalls,
+      unreadableTables: keepIfEqual(last.unreadableTables, this.#hostNetwork.netfilter.unreadableTables),
       firewalls,
       natTables,
       needsTrackedPeers,
@@ -74,12 +77,12 @@ export class HostRules {
   /** Rereads the rules in the background. The next `observe`, a second later, sees the result. */
   readInBackground(): void {
     if (!this.#isOff)
-      this.#link.netfilter.reread().catch((error: unknown) => (this.#backgroundError = error));
+      this.#hostNetwork.netfilter.reread().catch((error: unknown) => (this.#backgroundError = error));
   }
 
   async apply(packetRules: PacketRules): Promise<void> {
     if (!this.#isOff) await this.#rules.writePacketRules(packetRules);
-    this.#intended = packetRules;
+    this.#intendedRules = packetRules;
     this.#syncNftables();
     // Warnings refer to the firewall's rules by number. Our new jump rules have shifted those numbers, so they are read
     // again.
@@ -88,7 +91,7 @@ export class HostRules {
   }
 
   get #inputFirewalls(): RulesState['inputFirewalls'] {
-    return keepIfEqual(this.#state.inputFirewalls, this.#link.netfilter.inputFirewalls);
+    return keepIfEqual(this.#state.inputFirewalls, this.#hostNetwork.netfilter.inputFirewalls);
   }
 
   /**
@@ -103,8 +106,8 @@ export class HostRules {
 
   /** Updates the director's table in nftables. @returns the other programs' tables whose DNAT it cannot bypass */
   #syncNftables(): readonly string[] {
-    if (this.#isOff || this.#intended === undefined) return [];
-    return this.#link.keepServiceTable(this.#intended, this.#hasEnabledConntrack);
+    if (this.#isOff || this.#intendedRules === undefined) return [];
+    return this.#hostNetwork.keepServiceTable(this.#intendedRules, this.#hasEnabledConntrack);
   }
 
   #read(isFull: boolean): PacketRules | undefined {

@@ -36,7 +36,9 @@ export interface HostState extends ObservedState {
   readonly unreadableTables?: readonly string[] | undefined;
   /** Firewalls that our iptables rules cannot override. The list keeps its identity while unchanged. */
   readonly firewalls: readonly string[];
-  /** Whether other programs' iptables rules would reject VRRP or sync without conntrack. */
+  /**
+   * Whether other programs' iptables rules would reject the packets of VRRP or connection sync if these skip conntrack.
+   */
   readonly needsTrackedPeers?: boolean | undefined;
   /**
    * What other programs' rules do with packets by their conntrack state, such as dropping invalid ones. The list keeps
@@ -75,15 +77,15 @@ export interface HostCounters {
 export interface HostOptions {
   /** Set if the director shares its VIPs with others. VIPs, probes and rules then go through it. */
   readonly failover?: Failover | undefined;
-  /** @default none, so that only the plan repairs */
+  /** Runs the repairs that are made between reconciles, such as those of routes. @default only reconciles repair */
   readonly repairs?: Repairs;
   readonly client: IpvsClient;
-  readonly link: HostNetwork;
+  readonly hostNetwork: HostNetwork;
   readonly configuration: DirectorConfiguration;
   readonly logger: Logger;
   /** @default false */
   readonly isInCluster?: boolean | undefined;
-  /** Fingerprint of /proc/net/ip_vs; undefined where the file cannot be read. */
+  /** Returns a checksum of /proc/net/ip_vs, or undefined where the file cannot be read. */
   readonly readTableFingerprint: () => string | undefined;
   /** Reads the fingerprint without blocking the event loop. @default a large table is read like a small one */
   readonly readLargeFingerprint?: () => Promise<string | undefined>;

@@ -3,18 +3,21 @@ import { isSameMap, LvsError } from '#base';
 import type { OperationOutcome } from '#ipvs';
 import { expireNodestConnPath, type HostNetwork, type ObservedLink, type SysctlProfile } from '#host-network';
 
-/** Reads and writes the sysctls that a director needs, and remembers their original values. */
+/**
+ * Reads and writes the sysctls that a director needs, and remembers their original values. A profile is a map from the
+ * paths of sysctls to their values. In the mode `Report`, nothing is written, and a wrong value is an error.
+ */
 export class HostSysctls {
-  readonly #link: HostNetwork;
+  readonly #hostNetwork: HostNetwork;
   readonly #mode: DirectorConfiguration['sysctls'];
   #values: SysctlProfile = new Map();
   #desired: SysctlProfile | undefined;
-  readonly #before = new Map<string, string>();
+  readonly #originalValues = new Map<string, string>();
   /** The interface index for which each `accept_ra` was last checked. */
   readonly #checkedIndexes = new Map<string, number>();
 
-  constructor(link: HostNetwork, mode: DirectorConfiguration['sysctls']) {
-    this.#link = link;
+  constructor(hostNetwork: HostNetwork, mode: DirectorConfiguration['sysctls']) {
+    this.#hostNetwork = hostNetwork;
     this.#mode = mode;
   }
 
@@ -23,8 +26,8 @@ export class HostSysctls {
   }
 
   /** The value of each sysctl before this process first wrote it. */
-  get before(): ReadonlyMap<string, string> {
-    return this.#before;
+  get originalValues(): ReadonlyMap<string, string> {
+    return this.#originalValues;
   }
 
   /**
@@ -33,7 +36,7 @@ export class HostSysctls {
    */
   observe(desired: SysctlProfile, isDriftCheck: boolean): boolean {
     if (!isDriftCheck && desired === this.#desired) return false;
-    const values = new Map(this.#link.sysctls.read(desired.keys()));
+    const values = new Map(this.#hostNetwork.sysctls.read(desired.keys()));
     // In `Report` mode the director cannot toggle this sysctl, so both 0 and 1 are accepted.
     const desiredValue = desired.get(expireNodestConnPath);
     if (this.#mode === 'Report' && desiredValue !== undefined)
@@ -57,10 +60,10 @@ export class HostSysctls {
       const index = device === undefined ? undefined : links.find(({ name }) => name === device)?.index;
       const isNew = index !== undefined && index !== this.#checkedIndexes.get(path);
       if (isNew) this.#checkedIndexes.set(path, index);
-      return isNew && this.#link.sysctls.read([path]).get(path) === '1';
+      return isNew && this.#hostNetwork.sysctls.read([path]).get(path) === '1';
     });
     if (renewed.length === 0 || this.#mode === 'Report') return [];
-    const { previous } = this.#link.sysctls.apply(new Map(renewed.map((path) => [path, '2'])));
+    const { previous } = this.#hostNetwork.sysctls.apply(new Map(renewed.map((path) => [path, '2'])));
     return [...previous.keys()].map((path) => `sysctl ${path.replaceAll('/', '.')}`);
   }
 
@@ -71,7 +74,7 @@ export class HostSysctls {
   recordOriginal(profile: SysctlProfile): void {
     const path = expireNodestConnPath;
     if (this.#mode !== 'Report' && profile.get(path) === '1' && this.#values.get(path) === '0')
-      this.#before.set(path, '0');
+      this.#originalValues.set(path, '0');
   }
 
   write(profile: SysctlProfile): readonly OperationOutcome[] {
@@ -81,12 +84,15 @@ export class HostSysctls {
       const toggled = profile.get(expireNodestConnPath);
       if (toggled !== undefined) this.#values = new Map(this.#values).set(expireNodestConnPath, toggled);
       return [...profile].map(([path, value]) =>
-        this.#values.get(path) === value ? 'done' : reportOnly(path, value, this.#values.get(path)),
+        this.#values.get(path) === value
+          ? 'done'
+          : createReportOnlyError(path, value, this.#values.get(path)),
       );
     }
-    const { previous, error } = this.#link.sysctls.apply(profile);
-    for (const [path, value] of previous) if (!this.#before.has(path)) this.#before.set(path, value);
-    const newValues = this.#link.sysctls.read(profile.keys());
+    const { previous, error } = this.#hostNetwork.sysctls.apply(profile);
+    for (const [path, value] of previous)
+      if (!this.#originalValues.has(path)) this.#originalValues.set(path, value);
+    const newValues = this.#hostNetwork.sysctls.read(profile.keys());
     this.#values = new Map([...this.#values, ...newValues]);
     return [...profile].map(([path, value]) =>
       newValues.get(path) === value || error === undefined ? 'done' : error,
@@ -94,10 +100,14 @@ export class HostSysctls {
   }
 }
 
-function reportOnly(path: string, value: string, was: string | undefined): LvsError {
+function createReportOnlyError(path: string, value: string, actualValue: string | undefined): LvsError {
   const name = path.replaceAll('/', '.');
-  return new LvsError('LVS_SYSCTL_READ_ONLY', `${name} is ${was ?? 'missing'} and should be ${value}.`, {
-    subject: name,
-    hint: 'The configuration has sysctls: Report, so the director does not write it. Set it yourself.',
-  });
+  return new LvsError(
+    'LVS_SYSCTL_READ_ONLY',
+    `${name} is ${actualValue ?? 'missing'} and should be ${value}.`,
+    {
+      subject: name,
+      hint: 'The configuration has sysctls: Report, so the director does not write it. Set it yourself.',
+    },
+  );
 }

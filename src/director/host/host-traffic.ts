@@ -24,7 +24,7 @@ export class HostTraffic {
     this.#options = options;
     this.#table = table;
     this.#relayed = new RelayedConnections(
-      () => options.link.conntrack.listServed(),
+      () => options.hostNetwork.conntrack.listServed(),
       () => performance.now(),
     );
   }
@@ -38,15 +38,16 @@ export class HostTraffic {
   }
 
   observeNeighbours(): ReturnType<HostNetwork['routes']['listAllNeighbours']> {
-    return this.#options.link.routes.listAllNeighbours();
+    return this.#options.hostNetwork.routes.listAllNeighbours();
   }
 
   hasRoute(ip: IpAddress): boolean {
-    return this.#options.link.routes.hasRoute(ip);
+    return this.#options.hostNetwork.routes.hasRoute(ip);
   }
 
+  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
   listUnresolved(which?: 'pending'): readonly IpAddress[] {
-    return this.#options.link.routes.listUnresolved(which);
+    return this.#options.hostNetwork.routes.listUnresolved(which);
   }
 
   /**
@@ -57,15 +58,18 @@ export class HostTraffic {
     return this.#options.readConnections?.(age === 'Recent' && this.#table.isLarge);
   }
 
-  /** Counts the connections of these services. @param keys as formatted by `formatVirtualServiceKey` */
+  /**
+   * Counts the connections of these services.
+   * @param keys as formatted by `formatVirtualServiceKey`
+   */
   countConnections(keys: Iterable<string>, age: Freshness = 'Current'): ProcConnections {
     return this.#sum(keys, age, this.readConnections(age));
   }
 
   /** Counts the connections of each list of services, from one recent reading. */
   countEach(lists: readonly (readonly string[])[]): readonly ProcConnections[] {
-    const counted = lists.some((keys) => keys.length > 0) ? this.readConnections() : undefined;
-    return lists.map((keys) => this.#sum(keys, 'Recent', counted));
+    const reading = lists.some((keys) => keys.length > 0) ? this.readConnections() : undefined;
+    return lists.map((keys) => this.#sum(keys, 'Recent', reading));
   }
 
   /**
@@ -75,12 +79,13 @@ export class HostTraffic {
   countRelayedConnections(rules: PacketRules): number {
     const { failover } = this.#options;
     // The new master serves connections itself if it has their SNAT state.
-    const synchronized = new Set(rules.sourceVips);
-    const moved = relayedPorts(rules).filter(({ vip }) =>
-      synchronized.has(vip) ? failover?.isHandingOver(vip) : failover?.isRelayedByMaster(vip),
+    const synchronizedVips = new Set(rules.sourceVips);
+    const movedPorts = relayedPorts(rules).filter(({ vip }) =>
+      synchronizedVips.has(vip) ? failover?.isHandingOver(vip) : failover?.isRelayedByMaster(vip),
     );
-    const upperBound = moved.length === 0 ? 0 : this.countConnections(this.#listServicesOn(moved)).active;
-    if (upperBound > 0) return Math.min(upperBound, this.#relayed.count(moved) ?? upperBound);
+    const upperBound =
+      movedPorts.length === 0 ? 0 : this.countConnections(this.#listServicesOn(movedPorts)).active;
+    if (upperBound > 0) return Math.min(upperBound, this.#relayed.count(movedPorts) ?? upperBound);
     this.forgetRelayedConnections();
     return 0;
   }
@@ -89,7 +94,7 @@ export class HostTraffic {
     this.#relayed.forget();
   }
 
-  #sum(keys: Iterable<string>, age: Freshness, counted: Reading): ProcConnections {
+  #sum(keys: Iterable<string>, age: Freshness, reading: Reading): ProcConnections {
     // A service that the reading lacks is queried by netlink. That is skipped for an old reading of a large table: it
     // may lack thousands of new services, and querying them would block the process.
     const mayQuery = age === 'Current' || !this.#table.isLarge;
@@ -98,8 +103,10 @@ export class HostTraffic {
       const key = this.#table.table.get(name)?.key;
       if (key === undefined) continue;
       // The file can skip services while another network namespace has some.
-      const listed = counted?.get(procServiceName(key));
-      for (const counts of listed === undefined && mayQuery ? this.#countByNetlink(key) : [listed]) {
+      const listedCounts = reading?.get(procServiceName(key));
+      for (const counts of listedCounts === undefined && mayQuery
+        ? this.#countByNetlink(key)
+        : [listedCounts]) {
         sum.active += counts?.active ?? 0;
         sum.inactive += counts?.inactive ?? 0;
       }

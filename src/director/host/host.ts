@@ -38,11 +38,14 @@ import { extendHistory, noHistory } from './uplink-history.ts';
  */
 export class Host implements HostWriter {
   readonly traffic: HostTraffic;
+  /** Drops the host's own TCP resets while its services are missing. */
   readonly resets: ResetFilter;
+  /** Adopts synchronised connections whose real server this host lacks. Undefined without failover. */
   readonly orphans: OrphanedConnections | undefined;
   readonly #options: HostOptions;
   readonly #table: KernelTable;
   readonly #tableChecks: TableChecks;
+  /** Binds and releases VIPs: through the failover if there is one, or else directly. */
   readonly #vips: VipBinder;
   #version = 0;
   #links: readonly ObservedLink[] = [];
@@ -53,6 +56,7 @@ export class Host implements HostWriter {
   readonly #floods: FloodMonitor | undefined;
   readonly #sysctls: HostSysctls;
   readonly #rules: HostRules;
+  /** Keeps the macvlan devices through which pods on directors are reached. */
   readonly #nodePaths: NodePathReconciler;
   #failedRestore: LvsError | undefined;
   #announcementProblem: LvsError | undefined;
@@ -66,17 +70,17 @@ export class Host implements HostWriter {
     this.#table = new KernelTable(options.client, options.readTableFingerprint, options.readLargeFingerprint);
     this.#tableChecks = new TableChecks(this.#table, options.configuration);
     this.traffic = new HostTraffic(options, this.#table);
-    this.resets = new ResetFilter(options.link, this.#table, options.failover);
+    this.resets = new ResetFilter(options.hostNetwork, this.#table, options.failover);
     this.orphans = options.failover && new OrphanedConnections(this.#table, options.failover, options.logger);
     this.#rules = new HostRules(options);
-    this.#vips = options.failover?.vips ?? options.link;
-    const probes = options.failover?.probes ?? options.link;
+    this.#vips = options.failover?.vips ?? options.hostNetwork;
+    const probes = options.failover?.probes ?? options.hostNetwork;
     this.#conflicts = new AddressConflicts(probes, options.configuration.addressCheck === 'Ask', () =>
-      options.link.routes.listAllNeighbours(),
+      options.hostNetwork.routes.listAllNeighbours(),
     );
-    this.#sysctls = new HostSysctls(options.link, options.configuration.sysctls);
+    this.#sysctls = new HostSysctls(options.hostNetwork, options.configuration.sysctls);
     const { connectionFiles, logger } = options;
-    this.#nodePaths = new NodePathReconciler(options.link, logger);
+    this.#nodePaths = new NodePathReconciler(options.hostNetwork, logger);
     this.#floods = connectionFiles && new FloodMonitor(connectionFiles, logger);
   }
 
@@ -101,7 +105,10 @@ export class Host implements HostWriter {
     return this.#conflicts;
   }
 
-  /** Checks for a flood of half-open connections. @param nowMs monotonic time */
+  /**
+   * Checks for a flood of half-open connections.
+   * @param nowMs monotonic time
+   */
   checkForFlood(nowMs: number): void {
     const wasFlooded = this.#floods?.isFlooded;
     this.#floods?.check(nowMs);
@@ -113,18 +120,22 @@ export class Host implements HostWriter {
     return this.#options.failover;
   }
 
-  /** Tears down what an earlier director with `failover` set up on this host. See `endFailover`. */
+  /**
+   * Tears down what an earlier director with `failover` set up on this host, including the routes for relayed packets.
+   * @param successor who serves the VIPs from now on
+   * @returns the addresses that are left to another program
+   */
   endFailover(
     options: Pick<FailoverOptions, 'stateDirectory' | 'clock'>,
     successor: Successor,
   ): readonly IpAddress[] {
-    const { client, configuration, link } = this.#options;
+    const { client, configuration, hostNetwork } = this.#options;
     const keptAddresses = endFailover(
-      { ...options, keepalived: configuration.keepalived, syncDaemons: client, hostNetwork: link },
+      { ...options, keepalived: configuration.keepalived, syncDaemons: client, hostNetwork },
       successor,
     );
-    link.keepVrrpRelayRoutes(undefined);
-    link.keepRingRoutes(undefined);
+    hostNetwork.keepVrrpRelayRoutes(undefined);
+    hostNetwork.keepRingRoutes(undefined);
     return keptAddresses;
   }
 
@@ -180,11 +191,11 @@ export class Host implements HostWriter {
 
   /** Counts requests to the kernel. The numbers only grow. */
   get counters(): HostCounters {
-    const { client, link } = this.#options;
+    const { client, hostNetwork } = this.#options;
     return {
       netlink: client.counters,
       tableReads: this.#table.reads,
-      isDefending: link.sysctls.isDefending(),
+      isDefending: hostNetwork.sysctls.isDefending(),
     };
   }
 
@@ -220,7 +231,10 @@ export class Host implements HostWriter {
     return this.#options.client.getTimeouts();
   }
 
-  /** For `cleanup`. @param replaced the values from before the configured ones */
+  /**
+   * Restores the IPVS timeouts, for `cleanup`.
+   * @param replaced the values from before the configured ones
+   */
   restoreTimeouts(replaced: Partial<IpvsTimeouts> | undefined): void {
     const { client } = this.#options;
     const current = client.getTimeouts();
@@ -238,22 +252,22 @@ export class Host implements HostWriter {
   }
 
   #moveVipsBack(): void {
-    const { link, logger, failover } = this.#options;
+    const { hostNetwork, logger, failover } = this.#options;
     const gateways = failover?.gatewayBindings ?? [];
     const vips = new Set([...ourBindings(this.#addresses), ...gateways].map(({ vip }) => vip));
     const find = (addresses: readonly ObservedAddress[]) =>
       findLeadingVips(addresses, ({ ip }) => vips.has(ip));
     // With failover, the cached addresses are not in the kernel's order.
     if (vips.size === 0 || (failover === undefined && find(this.#addresses).length === 0)) return;
-    const leading = find(link.observeAddresses());
-    if (leading.length === 0) return;
+    const leadingVips = find(hostNetwork.observeAddresses());
+    if (leadingVips.length === 0) return;
     logger.info("virtual addresses came before the host's own, and are added again", {
-      count: leading.length,
+      count: leadingVips.length,
     });
-    link.removeAddresses(leading);
+    hostNetwork.removeAddresses(leadingVips);
     const isOfKeepalived = (ip: IpAddress): boolean =>
       failover?.vips.has(ip) === true || gateways.some(({ vip }) => vip === ip);
-    link.bindVips(ourBindings(leading).filter(({ vip }) => !isOfKeepalived(vip)));
+    hostNetwork.bindVips(ourBindings(leadingVips).filter(({ vip }) => !isOfKeepalived(vip)));
   }
 
   /**
@@ -262,14 +276,17 @@ export class Host implements HostWriter {
    * @returns whether a VIP that is not shared is lost, which only a reconcile restores
    */
   restoreLosses(isDriftCheck: boolean): boolean {
-    const { link, failover, repairs } = this.#options;
+    const { hostNetwork, failover, repairs } = this.#options;
     if (repairs === undefined || this.#isFirstCheck) return false;
     try {
-      const { addresses, routing } = link.routingGuard.poll();
+      // The guard collects the kernel's reports of deleted addresses, routes and routing rules.
+      const { addresses, routing } = hostNetwork.routingGuard.poll();
       this.#needsRoutingCheck ||= routing !== 'None';
       if (addresses.length > 0) failover?.restoreAddresses();
       if (routing === 'Likely' || (isDriftCheck && this.#needsRoutingCheck))
-        this.#needsRoutingCheck = !repairs.run(repairSubjects.routing, () => link.routingGuard.restore());
+        this.#needsRoutingCheck = !repairs.run(repairSubjects.routing, () =>
+          hostNetwork.routingGuard.restore(),
+        );
       if (isDriftCheck) this.#failedRestore = undefined;
       return addresses.some((ip) => this.#conflicts.isBound(ip) && failover?.vips.has(ip) !== true);
     } catch (error) {
@@ -285,7 +302,7 @@ export class Host implements HostWriter {
   }
 
   get conntrack(): ConntrackTable {
-    return this.#options.link.conntrack;
+    return this.#options.hostNetwork.conntrack;
   }
 
   /** The recent repairs outside the plan. */
@@ -314,9 +331,10 @@ export class Host implements HostWriter {
     if (!this.#nodePaths.keep(paths, this.#links)) this.#version++;
   }
 
+  /** Moves the source port of BFD packets to these routers into the range that RFC 5881 requires. */
   keepBfdPorts(routers: readonly IpAddress[]): void {
-    const { link, configuration } = this.#options;
-    if (configuration.netfilter !== 'Off') link.bfdPorts.keep(routers);
+    const { hostNetwork, configuration } = this.#options;
+    if (configuration.netfilter !== 'Off') hostNetwork.bfdPorts.keep(routers);
   }
 
   writeSysctls(profile: SysctlProfile): readonly OperationOutcome[] {
@@ -335,7 +353,7 @@ export class Host implements HostWriter {
 
   /** The values of sysctls before this process wrote them for the first time. */
   get sysctlsBefore(): ReadonlyMap<string, string> {
-    return this.#sysctls.before;
+    return this.#sysctls.originalValues;
   }
 
   applyPacketRules(rules: PacketRules): Promise<void> {
@@ -361,7 +379,7 @@ export class Host implements HostWriter {
    */
   announceRestored(bindings: readonly VipBinding[]): void {
     const bound = bindings.filter(({ vip }) => this.#conflicts.isBound(vip));
-    if (bound.length > 0) this.#options.link.announceVips(bound);
+    if (bound.length > 0) this.#options.hostNetwork.announceVips(bound);
   }
 
   releaseVips(bindings: readonly VipBinding[]): readonly OperationOutcome[] {
@@ -375,26 +393,26 @@ export class Host implements HostWriter {
 
   /** Removes the director's chains, and `lvs0` if it is empty. For `cleanup`. */
   removePacketRulesAndDevice(): void {
-    this.#options.link.removeEverything();
+    this.#options.hostNetwork.removeEverything();
   }
 
   close(): void {
     this.failover?.close();
-    this.#options.link.close();
+    this.#options.hostNetwork.close();
     this.#options.client.close();
   }
 
   #observeAddresses(): void {
-    const { link, configuration } = this.#options;
-    const links = link.observeLinks();
+    const { hostNetwork, configuration } = this.#options;
+    const links = hostNetwork.observeLinks();
     this.#needsOrderCheck = true;
     // IPv4 addresses stay on a device that is down, but the kernel does not reply for them. Hiding them makes the
     // director bind them again, which brings the device up.
-    const isRoutedDown = links.some(({ name, isUp }) => name === routedVipDevice && !isUp);
+    const isRoutedDeviceDown = links.some(({ name, isUp }) => name === routedVipDevice && !isUp);
     const addresses = this.#vips
       .observeAddresses()
-      .filter(({ device }) => !isRoutedDown || device !== routedVipDevice);
-    const { nextHops, defaultRoutes } = link.routes.listRoutes();
+      .filter(({ device }) => !isRoutedDeviceDown || device !== routedVipDevice);
+    const { nextHops, defaultRoutes } = hostNetwork.routes.listRoutes();
     this.#nextHops = keepIfEqual(this.#nextHops, nextHops);
     const history = extendHistory(this.#uplinkHistory, { links, addresses, defaultRoutes }, configuration);
     if (!isEqualJson(history, this.#uplinkHistory)) {

@@ -33,10 +33,10 @@ import { hasOwnerFlag } from '#plan';
  * reconcile compares the desired state with this cache, so that a weight change does not cost a dump of 10,000 real
  * servers.
  *
- * Once a second, the fingerprint of /proc/net/ip_vs is compared with the expected one. If they differ, another program
- * has changed the table, and the whole table is read again. The effect of the director's own operations on the
- * fingerprint is computed, not read. An edit therefore needs no read, and a concurrent change by another program is
- * still detected.
+ * Once a second, the fingerprint (a checksum) of /proc/net/ip_vs is compared with the expected one. If they differ,
+ * another program has changed the table, and the whole table is read again. The effect of the director's own operations
+ * on the fingerprint is computed, not read. An edit therefore needs no read, and a concurrent change by another program
+ * is still detected.
  *
  * The table and its services are immutable, so `plan` can find what has changed without comparing everything.
  */
@@ -45,7 +45,10 @@ export class KernelTable {
   readonly #readFingerprint: () => string | undefined;
   readonly #readInBackground: (() => Promise<string | undefined>) | undefined;
   readonly #countServers = createMapSum(({ realServers }: ObservedVirtualService) => realServers.size);
-  readonly #countOwn = { IPv4: createMapSum(isOwnIn('IPv4')), IPv6: createMapSum(isOwnIn('IPv6')) };
+  readonly #countOwnServices = {
+    IPv4: createMapSum(isOwnServiceOf('IPv4')),
+    IPv6: createMapSum(isOwnServiceOf('IPv6')),
+  };
   /** The fingerprint that `withFingerprint` has read in the background. */
   #prefetchedFingerprint: string | undefined;
   #table: IpvsTable = new Map();
@@ -121,7 +124,9 @@ export class KernelTable {
    */
   isServing(family: IpFamily): boolean {
     const ownService =
-      this.#countOwn[family](this.#table) > 0 ? [...this.#table.values()].find(isOwnIn(family)) : undefined;
+      this.#countOwnServices[family](this.#table) > 0
+        ? [...this.#table.values()].find(isOwnServiceOf(family))
+        : undefined;
     return ownService === undefined || (this.#isLoaded &&= this.#client.hasVirtualService(ownService.key));
   }
 
@@ -213,11 +218,11 @@ export class KernelTable {
   }
 
   /** Compares the real servers of the next services. @returns whether any differed from the cache */
-  sweepPart(services: number): boolean {
+  sweepPart(serviceCount: number): boolean {
     let hasChanged = false;
     let compared = 0;
     try {
-      for (const key of this.#unswept.slice(0, services)) {
+      for (const key of this.#unswept.slice(0, serviceCount)) {
         const cached = this.#table.get(key);
         // The entry is missing if the director has deleted the service since the sweep began.
         if (cached !== undefined) {
@@ -233,7 +238,7 @@ export class KernelTable {
       // Services that could not be read stay in the list.
       this.#unswept.splice(0, compared);
     }
-    if (services > 0 && this.#unswept.length === 0) this.#reads++;
+    if (serviceCount > 0 && this.#unswept.length === 0) this.#reads++;
     return hasChanged;
   }
 
@@ -309,7 +314,7 @@ export class KernelTable {
   }
 }
 
-function isOwnIn(family: IpFamily): (service: ObservedVirtualService) => boolean {
+function isOwnServiceOf(family: IpFamily): (service: ObservedVirtualService) => boolean {
   return ({ key, config }) => hasOwnerFlag(config) && virtualServiceFamily(key) === family;
 }
 
@@ -343,7 +348,7 @@ class TableEditor {
   /** The original and the mutable copy of each touched service, by key. */
   readonly #touched = new Map<
     string,
-    { readonly was: ObservedVirtualService | undefined; is: MutableVirtualService | undefined }
+    { readonly before: ObservedVirtualService | undefined; after: MutableVirtualService | undefined }
   >();
 
   constructor(table: IpvsTable) {
@@ -356,7 +361,7 @@ class TableEditor {
 
   /** Returns the table after all operations. */
   finish(): IpvsTable {
-    return withEdits(this.#table, new Map([...this.#touched].map(([key, { is }]) => [key, is])));
+    return withEdits(this.#table, new Map([...this.#touched].map(([key, { after }]) => [key, after])));
   }
 
   apply(operation: IpvsOperation): void {
@@ -364,25 +369,25 @@ class TableEditor {
     switch (operation.type) {
       case 'addVirtualService':
       case 'editVirtualService':
-        if (entry.is === undefined) {
-          entry.is = {
+        if (entry.after === undefined) {
+          entry.after = {
             key: operation.service,
             config: operation.config,
             stats: undefined,
             realServers: new Map(),
           };
         } else {
-          entry.is.config = operation.config;
+          entry.after.config = operation.config;
         }
         return;
       case 'deleteVirtualService':
-        entry.is = undefined;
+        entry.after = undefined;
         return;
       case 'addRealServer':
       case 'editRealServer': {
         const realServerKey = formatRealServerKey(operation.realServer);
-        const old = entry.is?.realServers.get(realServerKey);
-        entry.is?.realServers.set(realServerKey, {
+        const old = entry.after?.realServers.get(realServerKey);
+        entry.after?.realServers.set(realServerKey, {
           key: operation.realServer,
           config: operation.config,
           connections: old?.connections ?? noConnections,
@@ -391,7 +396,7 @@ class TableEditor {
         return;
       }
       case 'deleteRealServer':
-        entry.is?.realServers.delete(formatRealServerKey(operation.realServer));
+        entry.after?.realServers.delete(formatRealServerKey(operation.realServer));
         return;
     }
   }
@@ -399,9 +404,9 @@ class TableEditor {
   #touch(serviceKey: string) {
     const known = this.#touched.get(serviceKey);
     if (known !== undefined) return known;
-    const was = this.#table.get(serviceKey);
-    const is = was === undefined ? undefined : { ...was, realServers: new Map(was.realServers) };
-    const entry = { was, is };
+    const before = this.#table.get(serviceKey);
+    const after = before === undefined ? undefined : { ...before, realServers: new Map(before.realServers) };
+    const entry = { before, after };
     this.#touched.set(serviceKey, entry);
     return entry;
   }

@@ -18,9 +18,10 @@ const recheckMs = 1000;
 /** Timers may fire this much early. */
 export const timerSlackMs = 20;
 
+/** The parts of the host that `MaintenanceMonitor` reads. */
 type MaintainedHost = Pick<Host, 'state' | 'traffic' | 'failover'>;
 
-/** Counts the connections that are left on a director in maintenance. */
+/** Counts the connections that are left on a director in maintenance, that is, while a user drains it. */
 export class MaintenanceMonitor {
   readonly #host: MaintainedHost;
   readonly #routed = new RoutedTraffic();
@@ -67,7 +68,7 @@ export class MaintenanceMonitor {
     // Connections of the director's own probes and of its node's address never end, so they are not counted.
     const keys = ledger.services.filter((key) => {
       const { isForProbes, isOnNode } = desired?.services.get(key) ?? {};
-      return !isForProbes && !isOnNode && !this.#isElsewhere(key, desired);
+      return !isForProbes && !isOnNode && !this.#isHeldElsewhere(key, desired);
     });
     // This is checked before counting, so that the count includes every connection accepted until the weights reached
     // 0. The ledger lists all services by the end of the first round.
@@ -79,22 +80,23 @@ export class MaintenanceMonitor {
     const isLastRoutedDirector = this.#host.failover?.mustKeepRoutedVips === true;
     const localServices = isLastRoutedDirector
       ? keys
-      : keys.filter((key) => !isServedElsewhere(key, desired));
+      : keys.filter((key) => !canSurviveElsewhere(key, desired));
     const routedVips = new Set(isLastRoutedDirector ? [] : desired && listRoutedVips(desired));
-    const routed = localServices.filter((key) =>
+    const routedServices = localServices.filter((key) =>
       this.#hasOnlyVips(key, desired, (vip) => routedVips.has(vip)),
     );
-    const { quiet, isStillRoutedHere } = this.#routed.check(
-      routed,
-      routed.length === 0 ? new Map() : this.#host.traffic.observeServiceStats(),
+    // Quiet services have had no packet for a while, so routers no longer send their traffic here.
+    const { quiet: quietServices, isStillRoutedHere } = this.#routed.check(
+      routedServices,
+      routedServices.length === 0 ? new Map() : this.#host.traffic.observeServiceStats(),
       nowMs,
     );
     const { active, inactive } = this.#host.traffic.countConnections(
-      localServices.filter((key) => !quiet.has(key)),
+      localServices.filter((key) => !quietServices.has(key)),
     );
     const relayedCount =
       desired === undefined ? 0 : this.#host.traffic.countRelayedConnections(desired.packetRules);
-    const idleConnections = routed.length === 0 ? undefined : this.#countRelayed(quiet);
+    const idleConnections = routedServices.length === 0 ? undefined : this.#countRelayed(quietServices);
     if (idleConnections !== undefined) this.#routed.restartConvergenceTimer(nowMs);
     const newProgress = {
       ...maintenance,
@@ -134,7 +136,7 @@ export class MaintenanceMonitor {
    * Whether another director holds all VIPs of the service. Its connections are synchronized to this host, but most do
    * not pass through it.
    */
-  #isElsewhere(service: string, desired: DesiredState | undefined): boolean {
+  #isHeldElsewhere(service: string, desired: DesiredState | undefined): boolean {
     const { failover } = this.#host;
     return failover !== undefined && this.#hasOnlyVips(service, desired, (vip) => failover.isElsewhere(vip));
   }
@@ -150,7 +152,7 @@ export class MaintenanceMonitor {
 }
 
 /** Whether the connections of a service survive on any other director, because each picks the same real server. */
-function isServedElsewhere(key: string, desired: DesiredState | undefined): boolean {
+function canSurviveElsewhere(key: string, desired: DesiredState | undefined): boolean {
   const service = desired?.services.get(key);
   return desired !== undefined && service !== undefined && isServedAnywhere(service, desired);
 }

@@ -4,15 +4,15 @@ import type { HostOptions } from './host-state.ts';
 
 /** Maintains the macvlan devices through which directors reach the pods on each other's nodes (`NodePaths`). */
 export class NodePathReconciler {
-  readonly #link: HostOptions['link'];
+  readonly #hostNetwork: HostOptions['hostNetwork'];
   readonly #logger: Logger;
   /** The paths that were last created, and the host's links at that time. */
   #created: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
   /** False after the kernel has rejected the devices. */
   isPossible = true;
 
-  constructor(link: HostOptions['link'], logger: Logger) {
-    this.#link = link;
+  constructor(hostNetwork: HostOptions['hostNetwork'], logger: Logger) {
+    this.#hostNetwork = hostNetwork;
     this.#logger = logger;
   }
 
@@ -25,16 +25,17 @@ export class NodePathReconciler {
     const paths = this.#created?.paths;
     if (paths === undefined) return false;
     if (!this.isPossible) return (this.isPossible = !isLvsError(attempt(() => this.#create(paths))));
-    this.#link.announceNodePath(paths);
+    this.#hostNetwork.announceNodePath(paths);
     return false;
   }
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
   keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
-    this.#link.routingGuard.keep('nodePaths', paths && (() => this.#create(paths)));
+    // The guard creates the paths again when another program deletes their routes.
+    this.#hostNetwork.routingGuard.keep('nodePaths', paths && (() => this.#create(paths)));
     if (paths === undefined || (paths === this.#created?.paths && links === this.#created.links)) return true;
     this.#created = { paths, links };
-    if (coversNodePaths(this.#link.routes.listNodePaths(), paths)) return true;
+    if (coversNodePaths(this.#hostNetwork.routes.listNodePaths(), paths)) return true;
     try {
       this.#create(paths);
       return true;
@@ -52,7 +53,7 @@ export class NodePathReconciler {
   }
 
   #create(paths: NodePaths): void {
-    this.#link.makeNodePaths(paths);
-    this.#link.announceNodePath(paths);
+    this.#hostNetwork.makeNodePaths(paths);
+    this.#hostNetwork.announceNodePath(paths);
   }
 }

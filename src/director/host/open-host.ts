@@ -19,7 +19,7 @@ export interface OpenHostOptions {
    * Whether the host's own resets and ICMP errors for VIPs are queued (NFQUEUE), so that the director can drop them.
    * Set only for the director that serves. @default false
    */
-  readonly queuesReplies?: boolean | undefined;
+  readonly queuesResets?: boolean | undefined;
   /** @default false */
   readonly isInCluster?: boolean | undefined;
   /** Set only for the director that serves. */
@@ -39,11 +39,11 @@ export function openHost(options: OpenHostOptions): Host {
   const libc = options.libc ?? loadLibc();
   const client = IpvsClient.open({ libc, ...(netlinkDebug === undefined ? {} : { debug: netlinkDebug }) });
   try {
-    const link = openHostNetwork({
+    const hostNetwork = openHostNetwork({
       libc,
       sysctlRoot: configuration.sysctlRoot,
-      netfilterBackend: backendOf(configuration),
-      queuesResets: options.queuesReplies === true && configuration.netfilter !== 'Off',
+      netfilterBackend: iptablesBackendOf(configuration),
+      queuesResets: options.queuesResets === true && configuration.netfilter !== 'Off',
       ...(netlinkDebug === undefined ? {} : { debug: { sink: netlinkDebug } }),
     });
     const { failover: failoverSettings } = configuration;
@@ -57,13 +57,13 @@ export function openHost(options: OpenHostOptions): Host {
             keepalived: configuration.keepalived,
             addressCheck: configuration.addressCheck,
             syncDaemons: client,
-            hostNetwork: link,
+            hostNetwork,
             repairs,
           });
     const procTable = new ProcTableReader();
     return new Host({
       client,
-      link,
+      hostNetwork,
       failover,
       repairs,
       configuration,
@@ -84,7 +84,7 @@ export function openHost(options: OpenHostOptions): Host {
 }
 
 /** Returns the iptables backend that the configuration selects. */
-export function backendOf({ netfilter }: DirectorConfiguration): 'auto' | 'legacy' | 'nft' {
+export function iptablesBackendOf({ netfilter }: DirectorConfiguration): 'auto' | 'legacy' | 'nft' {
   switch (netfilter) {
     case 'Legacy':
       return 'legacy';

@@ -24,7 +24,7 @@ type ServerAddition = Extract<IpvsOperation, { realServer: unknown; config: unkn
 /** The time that the kernel's sync thread needs to read the connections that are sent to it for binding. */
 const bindingMs = 50;
 /** One reconcile handles at most this many connections, because it waits for them. */
-const perReconcile = 5000;
+const maxPerReconcile = 5000;
 const maxWaiting = 100_000;
 
 const groupByVip = memoize((marks: Allocations['marks']) =>
@@ -54,7 +54,7 @@ export class OrphanedConnections {
    */
   async adopt(marks = this.#marks): Promise<void> {
     this.#marks = marks;
-    const connections = this.#waiting.splice(0, perReconcile);
+    const connections = this.#waiting.splice(0, maxPerReconcile);
     if (connections.length === 0) return;
     const additions = new Map(
       connections
@@ -99,8 +99,9 @@ export class OrphanedConnections {
     { port, rip, serverPort }: OpenConnection,
   ): ServerAddition | undefined {
     const service = this.#table.table.get(formatVirtualServiceKey(serviceKey));
-    const [other] = service?.realServers.values() ?? [];
-    if (service === undefined || other === undefined || !hasOwnerFlag(service.config)) return undefined;
+    const [existingServer] = service?.realServers.values() ?? [];
+    if (service === undefined || existingServer === undefined || !hasOwnerFlag(service.config))
+      return undefined;
     const realServer = { rip, port: serviceKey.kind === 'mark' && serverPort === port ? 0 : serverPort };
     if (
       [realServer, { rip, port: serverPort }].some((key) => service.realServers.has(formatRealServerKey(key)))
@@ -110,7 +111,7 @@ export class OrphanedConnections {
       type: 'addRealServer',
       service: service.key,
       realServer,
-      config: { ...other.config, weight: 0 },
+      config: { ...existingServer.config, weight: 0 },
     };
   }
 }

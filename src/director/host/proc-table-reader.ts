@@ -10,8 +10,8 @@ import { ipvsTableFingerprint, listPieces } from '#ipvs';
 export class ProcTableReader {
   #buffer = Buffer.allocUnsafeSlow(64 * 1024);
   /** The second buffer, which holds the text that the last fingerprint was computed from. */
-  #other = Buffer.allocUnsafeSlow(64 * 1024);
-  #last: Buffer = this.#other.subarray(0, 0);
+  #fingerprintedBuffer = Buffer.allocUnsafeSlow(64 * 1024);
+  #last: Buffer = this.#fingerprintedBuffer.subarray(0, 0);
   #fingerprint: string | undefined;
   readonly #path: string;
 
@@ -52,7 +52,7 @@ export class ProcTableReader {
     if (text === undefined) return undefined;
     if (this.#fingerprint !== undefined && this.#last.equals(text)) return this.#fingerprint;
     this.#last = text;
-    [this.#buffer, this.#other] = [this.#other, this.#buffer];
+    [this.#buffer, this.#fingerprintedBuffer] = [this.#fingerprintedBuffer, this.#buffer];
     this.#fingerprint = ipvsTableFingerprint(text);
     return this.#fingerprint;
   }

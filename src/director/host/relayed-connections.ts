@@ -2,7 +2,7 @@ import type { IpAddress } from '#base';
 import type { ConntrackTable } from '#host-network';
 
 /** The pause after a scan, as a multiple of its duration. The scans thus take at most a fifth of a core. */
-const pausePerScan = 4;
+const pauseFactor = 4;
 
 export interface MovedPort {
   readonly vip: IpAddress;
@@ -50,7 +50,7 @@ export class RelayedConnections {
     if (count !== 0 || scanState.wasEmpty) scanState.count = count;
     scanState.wasEmpty = count === 0;
     const endMs = this.#nowMs();
-    scanState.nextScanAtMs = count === 0 ? endMs : endMs + pausePerScan * (endMs - startMs);
+    scanState.nextScanAtMs = count === 0 ? endMs : endMs + pauseFactor * (endMs - startMs);
   }
 
   async #scan(scanState: ScanState, ports: readonly MovedPort[]): Promise<number | undefined> {
@@ -59,9 +59,10 @@ export class RelayedConnections {
       byVip.get(vip)?.some(({ port, endPort }) => port <= destinationPort && destinationPort <= endPort) ===
       true;
     let count = 0;
-    for await (const part of this.#read()) {
+    for await (const batch of this.#read()) {
       if (this.#scanState !== scanState) return undefined;
-      for (const { destination, destinationPort } of part) if (isMoved(destination, destinationPort)) count++;
+      for (const { destination, destinationPort } of batch)
+        if (isMoved(destination, destinationPort)) count++;
     }
     return count;
   }

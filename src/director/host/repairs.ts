@@ -34,6 +34,11 @@ export class Repairs implements RepairGate {
     return recordRepairs(this.#log, [], this.#clock.monotonicMs());
   }
 
+  /**
+   * Runs one repair, unless its `subject` is backed off.
+   * @param restore makes the repair, and returns the names of what it has restored
+   * @returns whether it has run
+   */
   run(subject: string, restore: () => readonly string[]): boolean {
     const nowMs = this.#clock.monotonicMs();
     const isInBurst = nowMs < (this.#burstEndsMs.get(subject) ?? -Infinity);

@@ -20,7 +20,7 @@ const maxRepairMs = 30_000;
  * its connection.
  */
 export class ResetFilter {
-  readonly #link: Pick<HostNetwork, 'issueVerdicts'>;
+  readonly #hostNetwork: Pick<HostNetwork, 'issueVerdicts'>;
   readonly #table: KernelTable;
   readonly #failover: Pick<Failover, 'createReplyFilter'> | undefined;
   #lossesSeen = 0;
@@ -28,12 +28,12 @@ export class ResetFilter {
   #dropsUntilMs = 0;
 
   constructor(
-    link: Pick<HostNetwork, 'issueVerdicts'>,
+    hostNetwork: Pick<HostNetwork, 'issueVerdicts'>,
     table: KernelTable,
     failover?: Pick<Failover, 'createReplyFilter'>,
   ) {
     this.#failover = failover;
-    this.#link = link;
+    this.#hostNetwork = hostNetwork;
     this.#table = table;
   }
 
@@ -48,7 +48,9 @@ export class ResetFilter {
     const isRepairing = this.#table.isRepairing && nowMs < this.#lostMs + maxRepairMs;
     if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + dropAfterLossMs;
     let isMissing = false;
-    this.#link.issueVerdicts({
+    this.#hostNetwork.issueVerdicts({
+      // Whether the host's replies in this address family are genuine, and may pass. With failover, that is decided for
+      // each packet.
       isCorrect: (family) => {
         const isServing = this.#table.isServing(family);
         isMissing ||= !isServing;

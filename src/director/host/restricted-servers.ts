@@ -12,6 +12,7 @@ export function findRestrictedServers(
   observed: Pick<HostState, 'table' | 'packetRules'>,
 ): ReadonlySet<Change> {
   const rules = changes.find((change) => change.type === 'setPacketRules')?.rules;
+  // The trait `restricted` means that some service has source ranges.
   if (rules === undefined || !hasTrait(rules, 'restricted')) return new Set();
   return new Set(
     changes.filter((change) => {
@@ -22,7 +23,7 @@ export function findRestrictedServers(
       const { service } = operation;
       // Without the rules, no packet has the mark of a service.
       if (service.kind === 'mark' || !hasSourceRanges(rules, service)) return false;
-      // The servers of a predecessor may still drain at weight 0.
+      // The servers of a deleted service with the same address may still drain at weight 0.
       const servers = observed.table.get(formatVirtualServiceKey(service))?.realServers.values() ?? [];
       const isServing = [...servers].some(({ config }) => config.weight > 0);
       return !isServing && !hasSourceRanges(observed.packetRules, service);

@@ -10,7 +10,10 @@ export class RetryGate {
     return this.#entries.size === 0;
   }
 
-  /** @param request returns a text that describes the change; called only after a failure of this entry */
+  /**
+   * Whether a change may be tried now.
+   * @param request returns a text that describes the change; called only after a failure of this entry
+   */
   isOpen(key: string, request: () => string, nowMs: number): boolean {
     const entry = this.#entries.get(key);
     return entry === undefined || nowMs >= entry.retryAtMs || entry.request !== request();

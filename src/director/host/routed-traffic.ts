@@ -11,6 +11,9 @@ const quietMs = 10_000;
  * director, while this kernel would keep listing them for 15 minutes.
  */
 export class RoutedTraffic {
+  /**
+   * For each service: its packet count, since when that is unchanged (`sinceMs`), and when the watch began (`firstMs`).
+   */
   readonly #counts = new Map<
     string,
     { readonly packets: bigint; readonly sinceMs: number; readonly firstMs: number }
@@ -52,8 +55,8 @@ export class RoutedTraffic {
   /**
    * Whether new clients still arrive, although routers have had time to converge. They must come from routers, because
    * no director relays a SYN.
-   * @param count the number of incomplete handshakes in the relay's table of connections. A drained director completes
-   * none.
+   * @param count the number of incomplete handshakes among the connections that this director has recorded for
+   * relaying. A drained director completes none.
    */
   hasNewClients(count: number, nowMs: number): boolean {
     const last = this.#handshakes ?? { count, firstMs: nowMs, grownMs: nowMs };

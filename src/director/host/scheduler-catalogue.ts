@@ -24,18 +24,18 @@ export class SchedulerCatalogue {
    * too, so that a message can suggest those that exist.
    */
   listUnavailable(inUse: Iterable<string>): readonly string[] {
-    const named = new Set(inUse);
-    for (const name of named) if (!this.#inUse.has(name)) this.#forgetMiss(name);
-    this.#inUse = named;
-    if ([...named].every((name) => this.#has(name))) return [];
+    const usedNames = new Set(inUse);
+    for (const name of usedNames) if (!this.#inUse.has(name)) this.#forgetIfUnavailable(name);
+    this.#inUse = usedNames;
+    if ([...usedNames].every((name) => this.#has(name))) return [];
     return schedulerNames.filter((name) => !this.#has(name));
   }
 
-  forgetMisses(): void {
-    for (const name of this.#inUse) this.#forgetMiss(name);
+  forgetUnavailable(): void {
+    for (const name of this.#inUse) this.#forgetIfUnavailable(name);
   }
 
-  #forgetMiss(name: string): void {
+  #forgetIfUnavailable(name: string): void {
     if (this.#isAvailable.get(name) === false) this.#isAvailable.delete(name);
   }
 

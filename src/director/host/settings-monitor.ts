@@ -45,6 +45,7 @@ const strictConntrack: ProblemStatus = {
 };
 
 interface HostFacts extends SettingFacts {
+  /** Whether conntrack would drop the packets of open connections that move here from another director. */
   readonly dropsMovedConnections: boolean;
   readonly podNetworkProblems?: readonly ProblemStatus[];
 }

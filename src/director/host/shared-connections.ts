@@ -24,7 +24,10 @@ export class SharedConnections {
     this.#host = host;
   }
 
-  /** @param vips the shared addresses */
+  /**
+   * Returns the count, which is renewed every `countMs`, or undefined without shared VIPs.
+   * @param vips the VIPs that move between directors by VRRP
+   */
   check(vips: ReadonlySet<IpAddress>, desired: DesiredState, nowMs: number): number | undefined {
     if (vips.size === 0) {
       this.#count = undefined;

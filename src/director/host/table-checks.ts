@@ -19,7 +19,7 @@ type Intervals = Pick<DirectorConfiguration, 'driftCheckSeconds' | 'fullCheckSec
 export class TableChecks {
   readonly #table: KernelTable;
   readonly #intervals: Intervals;
-  #skipped = 0;
+  #skippedChecks = 0;
 
   constructor(table: KernelTable, intervals: Intervals) {
     this.#table = table;
@@ -28,7 +28,7 @@ export class TableChecks {
 
   /** Whether the next check is due to read /proc/net/ip_vs. */
   isReadingDue(isFull: boolean): boolean {
-    const seconds = (this.#skipped + 1) * this.#intervals.driftCheckSeconds;
+    const seconds = (this.#skippedChecks + 1) * this.#intervals.driftCheckSeconds;
     return this.#isSweepDue(isFull) || seconds >= secondsBetweenReadings(this.#scale);
   }
 
@@ -39,9 +39,9 @@ export class TableChecks {
     let hasChanged = false;
     if (this.#isSweepDue(isFull)) hasChanged = table.beginSweep();
     else if (this.isReadingDue(isFull) || !this.#isStillServing()) {
-      this.#skipped = 0;
+      this.#skippedChecks = 0;
       hasChanged = table.loadIfDrifted();
-    } else this.#skipped++;
+    } else this.#skippedChecks++;
     // A sweep, the full comparison of all fields, is spread over the drift checks so that it ends before the next sweep
     // is due.
     const seconds = Math.max(fullCheckSeconds, table.isLarge ? this.#scale * sweepSeconds : 0);
@@ -49,6 +49,7 @@ export class TableChecks {
     return (table.unswept > 0 && table.sweepPart(Math.ceil(table.table.size / checks))) || hasChanged;
   }
 
+  /** The number of real servers, in units of `serversPerSecond`. */
   get #scale(): number {
     return Math.floor(this.#table.serverCount / serversPerSecond);
   }

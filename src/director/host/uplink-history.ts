@@ -10,7 +10,7 @@ export interface UplinkHistory {
   /** The uplinks, whether up or down, with every subnet that they have had. */
   readonly uplinks: readonly Uplink[];
   /** The names of the uplinks that have had a carrier. A bridge without ports has never had one. */
-  readonly worked: readonly string[];
+  readonly uplinksThatWorked: readonly string[];
   /** The interfaces of the preferred default route. They are kept while they are down, or there is no such route. */
   readonly defaultDevices: Readonly<Record<IpFamily, readonly string[]>>;
   /** The default routes that exist now. */
@@ -19,7 +19,7 @@ export interface UplinkHistory {
 
 export const noHistory: UplinkHistory = {
   uplinks: [],
-  worked: [],
+  uplinksThatWorked: [],
   defaultDevices: { IPv4: [], IPv6: [] },
   defaultRoutes: [],
 };
@@ -37,7 +37,7 @@ export function extendHistory(
   configuration: DirectorConfiguration,
 ): UplinkHistory {
   const names = new Set(links.map(({ name }) => name));
-  const hasLink = createCarrierTest(links);
+  const hasCarrier = createCarrierTest(links);
   const current = computeUplinks(
     links.map((link) => ({ ...link, isUp: true })),
     addresses,
@@ -55,7 +55,7 @@ export function extendHistory(
   }));
   const devicesOf = (family: IpFamily): readonly string[] => {
     const last = before.defaultDevices[family].filter((name) => names.has(name));
-    if (last.length > 0 && !last.some(hasLink)) return last;
+    if (last.length > 0 && !last.some(hasCarrier)) return last;
     // Without a default route of its own, a family most likely has the router of the other.
     const route =
       defaultRoutes.find((candidate) => candidate.family === family) ??
@@ -65,10 +65,12 @@ export function extendHistory(
   // The kernel also tells which links had a carrier before this process started. Bridges are left out, because one
   // without a carrier may only have lost its last container.
   const usedEarlier = links.filter(({ hadCarrier, kind }) => hadCarrier && kind !== 'bridge');
-  const worked = new Set([...before.worked, ...usedEarlier.map(({ name }) => name)]);
+  const workedNames = new Set([...before.uplinksThatWorked, ...usedEarlier.map(({ name }) => name)]);
   return {
     uplinks,
-    worked: uplinks.map(({ name }) => name).filter((name) => hasLink(name) || worked.has(name)),
+    uplinksThatWorked: uplinks
+      .map(({ name }) => name)
+      .filter((name) => hasCarrier(name) || workedNames.has(name)),
     defaultDevices: { IPv4: devicesOf('IPv4'), IPv6: devicesOf('IPv6') },
     defaultRoutes,
   };

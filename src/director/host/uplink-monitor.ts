@@ -37,14 +37,14 @@ export function createDeadLinkFinder({
   readonly links: readonly ObservedLink[];
   readonly addresses: readonly ObservedAddress[];
 }): (ip: IpAddress) => string | undefined {
-  const hasLink = createCarrierTest(links);
-  const suspects = links.filter(({ name }) => !hasLink(name));
-  const dead = computeUplinks(suspects, addresses);
-  if (dead.length === 0) return () => undefined;
-  const alive = computeUplinks(links.filter(isLinkUp), addresses);
+  const hasCarrier = createCarrierTest(links);
+  const linksWithoutCarrier = links.filter(({ name }) => !hasCarrier(name));
+  const deadUplinks = computeUplinks(linksWithoutCarrier, addresses);
+  if (deadUplinks.length === 0) return () => undefined;
+  const liveUplinks = computeUplinks(links.filter(isLinkUp), addresses);
   return (ip) => {
-    const name = findUplink(ip, dead)?.name;
-    return name === undefined || findUplink(ip, alive) !== undefined ? undefined : name;
+    const name = findUplink(ip, deadUplinks)?.name;
+    return name === undefined || findUplink(ip, liveUplinks) !== undefined ? undefined : name;
   };
 }
 

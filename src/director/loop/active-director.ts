@@ -26,7 +26,7 @@ import type { LastGoodStore } from '../state/last-good.ts';
 import { LedgerStore } from '../state/ledger.ts';
 import { openTableStore } from '../state/table-store.ts';
 import type { Host } from '../host/host.ts';
-import { backendOf, openHost } from '../host/open-host.ts';
+import { iptablesBackendOf, openHost } from '../host/open-host.ts';
 import { listReportTargets } from '../endpoint/report-targets.ts';
 import { PacketLoad } from '../host/packet-load.ts';
 import type { DirectorScripts } from '../scripts/director-scripts.ts';
@@ -40,7 +40,7 @@ import { DirectorWeights } from '../weights/director-weights.ts';
 import type { WeightLoopOptions } from '../weights/weight-loop.ts';
 import { FailoverFollower } from './failover-follower.ts';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
-import { followFailedActions } from './failed-actions.ts';
+import { createFailureFollower } from './failed-actions.ts';
 import { HostListeners } from './host-listeners.ts';
 import { UntranslatedFlows } from './untranslated-flows.ts';
 
@@ -64,7 +64,7 @@ export interface DirectorOptions {
   readonly origin?: string | undefined;
   /** Addresses that were bound with the restored table. @default none */
   readonly restoredVips?: readonly VipBinding[] | undefined;
-  /** Decides when the `Stop` hooks run. @default at once */
+  /** Decides when the user's scripts for the event `Stop` run. @default at once */
   readonly deliverStopHooks?: ((hooks: StopHooks) => Promise<void>) | undefined;
   /** Counts reconciles and changes. @default nothing is counted */
   readonly metrics?: DirectorMetrics | undefined;
@@ -81,7 +81,7 @@ export interface ActiveDirectorOptions extends DirectorOptions {
   >;
   /** Reads the Secrets and ConfigMaps of health checks. @default checks have no references */
   readonly references?: CheckReferences | undefined;
-  /** Has the passwords of BGPPeers. */
+  /** The store that has the passwords of BGPPeers. */
   readonly secrets: ReferenceStore;
   /**
    * Returns the key with which the directors of a cluster authenticate their messages. `failover.keyFile` takes
@@ -97,7 +97,9 @@ export interface ActiveDirectorOptions extends DirectorOptions {
 /** The longest time until the director reads a queued packet, such as a TCP reset. */
 const queuePollMs = 100;
 
-/** The running part of a director, which reconciles this host's kernel with a source. */
+/**
+ * The running part of a director, which reconciles this host's kernel with a source of objects: a cluster or a folder.
+ */
 export interface ActiveDirector extends DirectorReadings {
   readonly peers: Peers;
   /** Whether any VIP is announced by routing, even if it is withdrawn at present. */
@@ -128,7 +130,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
   const { lastGood, configuration, clock, timers, logger, version, pid, stateDirectory } = options;
   const ledgerStore = new LedgerStore(stateDirectory);
   const peers = openPeers(options);
-  const host = openHost({ ...options, peers, queuesReplies: true });
+  const host = openHost({ ...options, peers, queuesResets: true });
   try {
     if (configuration.failover === undefined) host.endFailover(options, 'Director');
     const kernel = host.readKernelFacts();
@@ -139,6 +141,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const { health, scripts } = openChecks({ ...options, wasIsolated }, host, () => agent.wake('health'));
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
       onWeights: () => agent.wake('weights'),
+      // The reason for the weights of a VirtualService has changed, which only the status shows.
       onBasisChange: () => statusReporter.refresh(),
     });
     const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake('BGP'));
@@ -148,26 +151,29 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       statusReporter,
       transitionLog,
     });
-    const hooks = scripts && runHooks(scripts);
-    const repairs = [new UntranslatedFlows(host.conntrack, clock), followFailedActions(host, stateDirectory)];
+    const hooks = scripts && createHookFollower(scripts);
+    const repairFollowers = [
+      new UntranslatedFlows(host.conntrack, clock),
+      createFailureFollower(host, stateDirectory),
+    ];
     const agent: DirectorAgent = new DirectorAgent({
       ...options,
       host,
       ledgerStore,
-      tableStore: openTableStore(options, backendOf(configuration)),
+      tableStore: openTableStore(options, iptablesBackendOf(configuration)),
       health,
       weights,
       peers,
       bgp,
       // The hooks come after the failover, because they need the state of the VRRP election.
-      followers: [bgp, failover, hooks, evidenceFollower, ...repairs, new HostListeners()].filter(
+      followers: [bgp, failover, hooks, evidenceFollower, ...repairFollowers, new HostListeners()].filter(
         (entry) => !!entry,
       ),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });
     const traffic = new TrafficReader({ host: host.traffic, clock, current });
-    let stopFiltering: (() => void) | undefined;
+    let stopPolling: (() => void) | undefined;
     const reports = new ReportPoller({ clock, logger });
     return {
       kernel,
@@ -197,7 +203,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       readTraffic: () => traffic.read(),
       readCounters: () => readCounters({ agent, host, health, traffic, reports }),
       start: async () => {
-        stopFiltering = watchHost(options, { host, health, agent });
+        stopPolling = watchHost(options, { host, health, agent });
         await agent.start();
         scripts?.start();
         evidence.start();
@@ -212,7 +218,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       writeConnections: openConnectionSearch(statusReporter, clock),
       writeStats: (name, query) => startStats({ name, clock, statusReporter, host, health, weights }, query),
       stop: async () => {
-        stopFiltering?.();
+        stopPolling?.();
         await evidence.stop();
         await agent.stop();
         await Promise.all([scripts?.close(), bgp.close()]);
@@ -251,8 +257,8 @@ async function readCounters(parts: {
 }
 
 /**
- * Polls for what cannot wait for the drift check: queued resets, lost VIPs and a takeover. @returns a function that
- * stops the polling
+ * Polls for what cannot wait for the drift check: queued resets, lost VIPs and a takeover.
+ * @returns a function that stops the polling
  */
 function watchHost(
   { timers, clock }: DirectorOptions,
@@ -263,15 +269,15 @@ function watchHost(
   }: { readonly host: Host; readonly health: DirectorHealth; readonly agent: DirectorAgent },
 ): () => void {
   let cancel = (): void => {};
-  const filter = (): void => {
-    cancel = timers.after(queuePollMs, filter);
+  const poll = (): void => {
+    cancel = timers.after(queuePollMs, poll);
     // An error is ignored here, because the reconcile makes the same check less often, and reports it.
     attempt(() => host.failover?.watchForTakeover());
     const hasLostVip = host.restoreLosses(false);
     if (host.resets.filterQueued(clock.monotonicMs(), health.canDropReset) || hasLostVip)
       agent.wake('kernel event');
   };
-  filter();
+  poll();
   return () => cancel();
 }
 
@@ -298,7 +304,8 @@ function openChecks(
   };
 }
 
-function runHooks(scripts: DirectorScripts): Follower {
+/** Returns the follower that runs the user's scripts when the state of a server, a service or VRRP changes. */
+function createHookFollower(scripts: DirectorScripts): Follower {
   return {
     follow({ declared, health }, { failover }) {
       scripts.observe(declared, health.memory, failover);
@@ -368,7 +375,7 @@ function openEvidenceWatch(
   },
 ): { readonly evidence: EvidenceWatch; readonly follower: Follower } {
   const { host, statusReporter, transitionLog } = parts;
-  let last: Reconciled | undefined;
+  let lastReconciled: Reconciled | undefined;
   const evidence = new EvidenceWatch({
     traffic: host.traffic,
     files: openConnectionFiles(),
@@ -379,11 +386,11 @@ function openEvidenceWatch(
     timers,
     logger,
     transitionLog,
-    current: () => last,
-    onEvidence: (found) => statusReporter.recordEvidence(found),
+    current: () => lastReconciled,
+    onEvidence: (newEvidence) => statusReporter.recordEvidence(newEvidence),
   });
   const follow = (reconciled: Reconciled): FollowerReport => {
-    last = reconciled;
+    lastReconciled = reconciled;
     return {};
   };
   return { evidence, follower: { follow } };

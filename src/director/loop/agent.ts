@@ -35,11 +35,14 @@ const clockJumpMs = 1000;
  * After services are deleted, their iptables rules and VIPs are removed in later rounds of the same reconcile. Needing
  * more rounds than this is a bug.
  */
-const roundsPerReconcile = 6;
+const maxRoundsPerReconcile = 6;
 
 /**
- * The reconcile loop; `#round` has its steps. Each step finds the keys that have changed by comparing its input with
- * the last one. An event only starts a round sooner, so a lost event delays a change by at most a second.
+ * The reconcile loop of a director. A reconcile is one or more rounds, and `#round` has the steps of a round. Each step
+ * finds the keys that have changed by comparing its input with the last one. An event only starts a round sooner, so a
+ * lost event delays a change by at most a second.
+ *
+ * A drift check looks cheaply for changes that other programs have made to the host, and a full check reads everything.
  */
 export class DirectorAgent {
   readonly #options: DirectorAgentOptions;
@@ -65,7 +68,7 @@ export class DirectorAgent {
     this.#options = options;
     const { logger, ledgerStore } = options;
     this.#planner = new ReconcilePlanner(options);
-    this.#ledger = new LedgerCache({ store: ledgerStore, onWrite: (error) => this.#noteLedger(error) });
+    this.#ledger = new LedgerCache({ store: ledgerStore, onWrite: (error) => this.#noteLedgerWrite(error) });
     this.#timer = new ReconcileTimer({ run: () => this.#runReconcile(), nextInMs: () => this.#nextInMs() });
     this.#log = new RoundLog(logger);
     this.#writer = new KernelWriter(options);
@@ -74,7 +77,10 @@ export class DirectorAgent {
     if (damage !== undefined) warnUnusable(logger, damage);
   }
 
-  /** Runs the first reconcile, then continues until `stop`. @throws LvsError when the host cannot be used at all. */
+  /**
+   * Runs the first reconcile, then continues until `stop`.
+   * @throws LvsError when the host cannot be used at all.
+   */
   start(): Promise<void> {
     return this.#timer.start(() => this.reconcile());
   }
@@ -108,7 +114,7 @@ export class DirectorAgent {
     return this.#fitness;
   }
 
-  /** The current maintenance, if any. */
+  /** The maintenance that a user has requested to drain this director, if any. */
   get maintenance(): Maintenance | undefined {
     return this.#ledger.current.maintenance;
   }
@@ -128,9 +134,9 @@ export class DirectorAgent {
     const beganMs = clock.monotonicMs();
     let outcome = 'failed';
     try {
-      for (let round = 0; round < roundsPerReconcile; round++) {
-        const isFollowedUp = await this.#round(this.#nextCheck(isDriftCheckDue && round === 0));
-        if (!isFollowedUp) break;
+      for (let round = 0; round < maxRoundsPerReconcile; round++) {
+        const needsAnotherRound = await this.#round(this.#nextCheck(isDriftCheckDue && round === 0));
+        if (!needsAnotherRound) break;
         this.#causes.add('follow-up');
       }
       outcome = 'done';
@@ -203,7 +209,7 @@ export class DirectorAgent {
     return causes.length > 0 ? causes : ['deadline'];
   }
 
-  /** Looks for what no event announces. */
+  /** Looks for changes on the host that no event announces, and repairs those that are outside the plan. */
   async #check({ isFull, isDriftCheck }: HostCheck): Promise<void> {
     const { host, clock, logger, metrics } = this.#options;
     this.#followWallClock();
@@ -211,6 +217,7 @@ export class DirectorAgent {
       this.#keepTimeouts();
       host.announceNodePath();
     }
+    // Adds the missing real servers of connections that were synchronised from another director.
     await host.orphans?.adopt(this.desired?.allocations.marks);
     if (!isDriftCheck) return;
     host.conflicts.check(clock.monotonicMs());
@@ -229,10 +236,11 @@ export class DirectorAgent {
   #keepTimeouts(): void {
     const { host, configuration } = this.#options;
     if (Object.keys(configuration.timeouts).length > 0) {
-      const { timeoutsBefore: known, services } = this.#ledger.current;
-      const isInherited = known === undefined && services.length > 0;
+      const { timeoutsBefore: recordedTimeouts, services } = this.#ledger.current;
+      // Services without recorded timeouts come from an older release, which did not record them.
+      const isInherited = recordedTimeouts === undefined && services.length > 0;
       this.#ledger.recordTimeouts(
-        noteReplacedTimeouts(known, configuration.timeouts, host.readTimeouts(), isInherited),
+        noteReplacedTimeouts(recordedTimeouts, configuration.timeouts, host.readTimeouts(), isInherited),
       );
     }
     host.keepTimeouts();
@@ -272,7 +280,7 @@ export class DirectorAgent {
     return Math.abs(wallMs - steadyMs) < clockJumpMs ? wallMs : steadyMs;
   }
 
-  #noteLedger(error: unknown): void {
+  #noteLedgerWrite(error: unknown): void {
     const { metrics, statusReporter } = this.#options;
     if (error !== undefined) metrics?.count('lvs_director_ledger_write_errors_total', {});
     statusReporter.recordLedger(error);

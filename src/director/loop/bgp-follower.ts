@@ -20,7 +20,7 @@ import {
 } from '#bgp';
 import { isOwnAddress } from '#host-network';
 import type { DesiredState } from '#plan';
-import { entryOf } from '../health/referenced-object.ts';
+import { readDataEntry } from '../health/referenced-object.ts';
 import type { ReferenceStore } from '../health/reference-store.ts';
 import type { Host } from '../host/host.ts';
 import type { HostState } from '../host/host-state.ts';
@@ -35,6 +35,7 @@ export interface BgpFollowerOptions {
   /** Has the passwords of BGPPeers. */
   readonly secrets: ReferenceStore;
   readonly host?: Pick<Host, 'keepBfdPorts'> | undefined;
+  /** Exchanges messages with the other directors. */
   readonly peers?: TurnPeers | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -42,7 +43,9 @@ export interface BgpFollowerOptions {
 }
 
 /** Loopback and link-local addresses, and those with which keepalived marks a master. */
-const hostOnly = ['127.0.0.0/8', '::1/128', 'fe80::/10', '169.254.77.0/24', '169.254.78.0/24'].map(parseCidr);
+const hostOnlyNetworks = ['127.0.0.0/8', '::1/128', 'fe80::/10', '169.254.77.0/24', '169.254.78.0/24'].map(
+  parseCidr,
+);
 const noPeers: readonly BgpPeerResource[] = [];
 
 /** Passes the BGPPeers, the pools and the addresses of this host to the BGP speaker when they change. */
@@ -76,7 +79,7 @@ export class BgpFollower implements Follower {
       peers,
       addressPools,
       labels: this.#readLabels(view),
-      addresses: this.#caches.memo(listOwnAddresses, host.addresses, movingAddresses),
+      addresses: this.#caches.memo(listFixedAddresses, host.addresses, movingAddresses),
       defaultDevices: Object.values(host.uplinkHistory.defaultDevices).flat(),
       isComplete: view.isComplete,
     };
@@ -97,18 +100,19 @@ export class BgpFollower implements Follower {
 }
 
 /** Lists the host's fixed addresses: those that are neither VIPs nor gateway addresses, nor only valid on this host. */
-function listOwnAddresses(
+function listFixedAddresses(
   addresses: HostState['addresses'],
   { vips, gateways }: Pick<DesiredState, 'vips'> & { readonly gateways: readonly IpAddress[] },
 ): HostState['addresses'] {
-  const unmarked = addresses.filter((address) => !isOwnAddress(address, false));
-  const fixed = new Set(unmarked.map(({ ip }) => ip));
-  for (const { vip } of vips) fixed.delete(vip);
-  return unmarked.filter(
+  // `isOwnAddress` finds the addresses that carry the director's mark, which are its VIPs.
+  const nonVipAddresses = addresses.filter((address) => !isOwnAddress(address, false));
+  const fixedIps = new Set(nonVipAddresses.map(({ ip }) => ip));
+  for (const { vip } of vips) fixedIps.delete(vip);
+  return nonVipAddresses.filter(
     (address) =>
-      fixed.has(address.ip) &&
+      fixedIps.has(address.ip) &&
       !gateways.includes(address.ip) &&
-      !hostOnly.some((network) => isInCidr(address.ip, network)),
+      !hostOnlyNetworks.some((network) => isInCidr(address.ip, network)),
   );
 }
 
@@ -116,7 +120,7 @@ function readPasswordsFrom(store: ReferenceStore): PasswordReader {
   return async ({ namespace, name, key }) => {
     const secret = { kind: 'Secret', namespace, name } as const;
     try {
-      const value = entryOf(await store.get(secret, new Set([key])), key);
+      const value = readDataEntry(await store.get(secret, new Set([key])), key);
       return value === undefined
         ? { problem: `${store.nameOf(secret)} has no entry ${key}` }
         : Buffer.from(value, 'base64').toString('latin1');

@@ -160,6 +160,10 @@ function findSysctlsToRestore(host: Host, { sysctlsBefore }: Ledger): SysctlProf
   return new Map(Object.entries(sysctlsBefore).filter(([path]) => sysctls.has(path) || !isMounted));
 }
 
+/**
+ * Returns the VIPs that a director has bound: by their mark in the kernel, or by the ledger if the kernel keeps no
+ * marks.
+ */
 function findVips(addresses: readonly ObservedAddress[], { vips }: Ledger): readonly VipBinding[] {
   const isListed = ({ ip, device }: ObservedAddress): boolean =>
     vips.some((binding) => binding.vip === ip && binding.device === device);

@@ -55,18 +55,22 @@ export class DeclaredState {
   readonly #caches: Caches;
   readonly #startMs: number;
   readonly #reservedPages = new ReservedPages();
-  #pages = this.#reservedPages.read();
+  #reservedPageCount = this.#reservedPages.read();
   #ftpPorts = readFtpPorts();
   readonly #schedulers: SchedulerCatalogue;
   /** Replaced only when it changes, because the plan is cached by identity. */
   #vrrpRole: DirectorFacts['vrrpRole'];
-  /** What an earlier process left in the kernel. */
+  /**
+   * What an earlier process left in the kernel's table: the entries that today's address rules may forbid, and the
+   * number of real server entries.
+   */
   #inherited: Pick<DirectorFacts, 'servedBefore' | 'entriesBefore'> | undefined;
   #last:
     { readonly input: PlanInput; readonly planned: DesiredState; readonly state: DesiredState } | undefined;
+  /** The other directors to which the kernel's table sent clients at the start. */
   #usedPeers: readonly IpAddress[] | undefined;
   #dueAtMs: number | undefined;
-  #unsynced: string[] = [];
+  #awaitingResync: string[] = [];
 
   constructor(options: DeclaredStateOptions, caches: Caches) {
     this.#options = options;
@@ -91,8 +95,8 @@ export class DeclaredState {
 
   /** Reads what changes too rarely for each reconcile: the kernel's memory reserve, and missing schedulers. */
   checkFully(): void {
-    this.#pages = this.#reservedPages.read();
-    this.#schedulers.forgetMisses();
+    this.#reservedPageCount = this.#reservedPages.read();
+    this.#schedulers.forgetUnavailable();
   }
 
   /** When an unfinished edit needs another reconcile, in monotonic time. */
@@ -118,9 +122,9 @@ export class DeclaredState {
     const objects = this.#keyObjects(view);
     const declared = await this.#planIfChanged(view, objects, ledger);
     const nowMs = this.#options.clock.monotonicMs();
-    const bridged = bridgeEdits({ declared, objects, health, nowMs }, this.#caches);
-    this.#dueAtMs = bridged === declared ? undefined : nowMs + bridgeCheckMs;
-    return bridged;
+    const withOldServers = bridgeEdits({ declared, objects, health, nowMs }, this.#caches);
+    this.#dueAtMs = withOldServers === declared ? undefined : nowMs + bridgeCheckMs;
+    return withOldServers;
   }
 
   async #planIfChanged(view: DesiredView, objects: KeyedResources, ledger: Ledger): Promise<DesiredState> {
@@ -155,9 +159,9 @@ export class DeclaredState {
   async resync(): Promise<readonly string[]> {
     if (this.#last === undefined) return [];
     const { input, planned } = this.#last;
-    if (this.#unsynced.length === 0) this.#unsynced = [...input.virtualServices.keys()];
+    if (this.#awaitingResync.length === 0) this.#awaitingResync = [...input.virtualServices.keys()];
     const share = this.#options.configuration.driftCheckSeconds / resyncSeconds;
-    const names = this.#unsynced.splice(-Math.ceil(input.virtualServices.size * share));
+    const names = this.#awaitingResync.splice(-Math.ceil(input.virtualServices.size * share));
     await this.#plan(input, names);
     return this.#last.planned === planned ? [] : names;
   }
@@ -168,11 +172,14 @@ export class DeclaredState {
    */
   async #planFirst({ allocations, ...rest }: PlanInput, resources: Resources): Promise<DesiredState> {
     const { host, lastGood } = this.#options;
-    const recalled = {
+    const recoveredAllocations = {
       addresses: recallServedAddresses(allocations.addresses, resources, host.state),
       marks: forgetIdleLegacyMarks(allocations.marks, resources.virtualServices, host.state.table),
     };
-    const input = { ...rest, allocations: isSameInputs(allocations, recalled) ? allocations : recalled };
+    const input = {
+      ...rest,
+      allocations: isSameInputs(allocations, recoveredAllocations) ? allocations : recoveredAllocations,
+    };
     const { rejections } = runAtOnce(planServices(input, this.#caches));
     const hasErrors = rejections.some(({ severity }) => severity === 'error');
     return this.#plan({
@@ -207,7 +214,7 @@ export class DeclaredState {
       stateRules: state.stateRules,
       isFlooded: state.isFlooded,
       hasNodePaths: state.hasNodePaths,
-      reservedPages: this.#pages,
+      reservedPages: this.#reservedPageCount,
       synchronizesConnections: failover?.synchronizesConnections === true,
       ftpPorts: this.#ftpPorts,
       vrrpPeers: failover?.peers,
@@ -235,8 +242,9 @@ export class DeclaredState {
   #readRole(): DirectorFacts['vrrpRole'] {
     const { host, clock } = this.#options;
     const role = host.failover?.role;
+    // A director counts as gone after `silentBeats` intervals of `beatMs` without a message.
     if (role === undefined || clock.monotonicMs() - this.#startMs > silentBeats * beatMs) return role;
-    this.#usedPeers ??= host.failover?.peers.filter((ip) => isInUse(ip, host.state.table));
+    this.#usedPeers ??= host.failover?.peers.filter((ip) => getsDirectClients(ip, host.state.table));
     return { ...role, livePeers: [...new Set([...role.livePeers, ...(this.#usedPeers ?? [])])] };
   }
 }
@@ -252,7 +260,8 @@ function computeHostFacts(
   return caches.keep(lastFacts, computeFacts({ ...input, configuration }));
 }
 
-function isInUse(ip: IpAddress, table: HostState['table']): boolean {
+/** Whether the table sends clients to this address by DR or TUN. */
+function getsDirectClients(ip: IpAddress, table: HostState['table']): boolean {
   for (const { realServers } of table.values())
     for (const { key, config } of realServers.values())
       if (key.rip === ip && config.weight > 0 && config.forwarding !== 'NAT') return true;

@@ -7,13 +7,13 @@ import type { Follower } from './follower.ts';
  * Retries the state files whose write has failed. It reports them in the status, together with the failed repairs that
  * are made outside the plan.
  */
-export function followFailedActions(host: Pick<Host, 'failedRepairs'>, stateDirectory: string): Follower {
-  let unsaved: readonly string[] = [];
+export function createFailureFollower(host: Pick<Host, 'failedRepairs'>, stateDirectory: string): Follower {
+  let writeFailures: readonly string[] = [];
   return {
     follow({ isDriftCheck }) {
-      if (isDriftCheck) unsaved = retrySaving(stateDirectory);
+      if (isDriftCheck) writeFailures = retrySaving(stateDirectory);
       const problems = [
-        ...unsaved.map((message): Problem => ({ reason: 'WriteFailed', message })),
+        ...writeFailures.map((message): Problem => ({ reason: 'WriteFailed', message })),
         ...host.failedRepairs.map((error): Problem => ({
           reason: 'RepairFailed',
           message: formatErrorForUser(error),

@@ -34,7 +34,7 @@ export interface FailoverFollowerOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: DirectorMetrics | undefined;
-  /** @default new ones */
+  /** @default new caches */
   readonly caches?: Caches;
 }
 
@@ -65,6 +65,7 @@ export class FailoverFollower implements Follower {
   get dueAtMs(): number | undefined {
     if (!this.#failover.isInUse) return undefined;
     const { isDecided = true, groups = [], deadVrrpDevice, problem } = this.#state ?? {};
+    // `deadVrrpDevice` is the VRRP interface if it has no link, in which case keepalived takes no part.
     const isElecting = !isDecided && groups.length > 0 && (deadVrrpDevice ?? problem) === undefined;
     return this.#updatedMs + (isElecting ? electingUpdateMs : updateMs);
   }
@@ -72,10 +73,10 @@ export class FailoverFollower implements Follower {
   follow(reconciled: Reconciled): FollowerReport {
     const { view, desired, health, host, isDriftCheck } = reconciled;
     const nowMs = this.#options.clock.monotonicMs();
-    const fitness = this.#assess(reconciled);
+    const electionFacts = this.#collectElectionFacts(reconciled);
     const { links, addresses, packetRules } = host;
     const inputs = {
-      ...fitness,
+      ...electionFacts,
       links,
       addresses,
       packetRules,
@@ -88,7 +89,7 @@ export class FailoverFollower implements Follower {
     if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))
       this.#update(
         {
-          ...fitness,
+          ...electionFacts,
           hasLink: createCarrierTest(links),
           relay: this.#describeRelay(reconciled),
           startingVips: [...listStartingVips(health.memory, desired)],
@@ -110,17 +111,20 @@ export class FailoverFollower implements Follower {
     };
   }
 
-  #assess(reconciled: Reconciled): Omit<DirectorHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
+  /** Returns what the VRRP election needs to know about this director in order to set its priority. */
+  #collectElectionFacts(
+    reconciled: Reconciled,
+  ): Omit<DirectorHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
     const { view, declared, desired, host, maintenance, health, fitness: decision, unrouted } = reconciled;
     const caches = this.#caches;
     const rules = {
       hasOwnObjects: view.cluster === undefined,
-      deadLinkTo: caches.memo(followDeadLinks, host.addresses, { links: host.links }),
+      deadLinkTo: caches.memo(memoizeDeadLinkFinder, host.addresses, { links: host.links }),
     };
     return {
       canServe: decision.canServe,
       unfitReason: decision.unfitReason,
-      hasHealthyServers: decision.mayKeepRouted,
+      hasHealthyServers: decision.canBeRoutedMaster,
       routedVips: caches.memo(selectRoutedVips, desired.vips, {}),
       isDrained: maintenance !== undefined,
       uplinks: host.uplinkHistory.uplinks,
@@ -133,13 +137,13 @@ export class FailoverFollower implements Follower {
   }
 
   #update(
-    fitness: Omit<DirectorHealth, 'hasClients' | 'hasConnections'>,
+    electionFacts: Omit<DirectorHealth, 'hasClients' | 'hasConnections'>,
     desired: DesiredState,
     nowMs: number,
   ): void {
     this.#updatedMs = nowMs;
     const failoverState = this.#failover.reconcile({
-      ...fitness,
+      ...electionFacts,
       hasClients: this.#clients.hasClients(this.#failover.isMaster, desired, nowMs),
       hasConnections: (this.#state?.knownConnections ?? 0) > 0,
       countConnections: (lists) => this.#connections.countEach(lists, desired),
@@ -184,7 +188,8 @@ export class FailoverFollower implements Follower {
 }
 
 /**
- * Lists the services on routed VIPs whose connections need the relay, because no other director could continue them.
+ * Lists the services on routed VIPs whose connections must be relayed to this director, because no other director could
+ * continue them.
  */
 function listRelayed(desired: DesiredState): readonly string[] {
   const vips = new Set(desired.packetRules.routed?.flatMap(({ vip, endPort }) => (endPort > 0 ? vip : [])));
@@ -195,7 +200,10 @@ function listRelayed(desired: DesiredState): readonly string[] {
   );
 }
 
-/** Why the relay still records connections in ipsets, by the place where it records them. */
+/**
+ * The relay needs a record of this director's connections. These are the reasons why it is still in ipsets, by the
+ * place of the record.
+ */
 const ipsetCauses = {
   Ipsets: 'This kernel cannot record connections in nftables',
   Both: 'The connections from before the upgrade are still being copied to nftables',
@@ -205,15 +213,19 @@ function describeRelayProblem({
   relayProblem,
   routedRelay: { record = 'Nftables' },
 }: Failover): NonNullable<FollowerReport['problems']> {
-  const about = { where: 'failover.relay', object: undefined, severity: 'warning' } as const;
+  const commonFields = { where: 'failover.relay', object: undefined, severity: 'warning' } as const;
   const problems: NonNullable<FollowerReport['problems']>[number][] = [];
   if (relayProblem !== undefined)
-    problems.push({ ...about, reason: 'ConnectionsNotRelayed', message: formatErrorForUser(relayProblem) });
+    problems.push({
+      ...commonFields,
+      reason: 'ConnectionsNotRelayed',
+      message: formatErrorForUser(relayProblem),
+    });
   if (record !== 'Nftables') {
     const message =
       `${ipsetCauses[record]}, so the director's iptables rules name ipsets, and a firewall that is saved with them ` +
       'does not load after a reboot. Save it with "iptables-save | grep -v LVS-".';
-    problems.push({ ...about, reason: 'RulesNameIpsets', message });
+    problems.push({ ...commonFields, reason: 'RulesNameIpsets', message });
   }
   return problems;
 }
@@ -226,7 +238,7 @@ const lastNetwork = cacheSlot<Pick<HostState, 'addresses' | 'links'>>(isEqualJso
  * Returns a function that names the interface without a carrier that leads to an address. The function keeps its
  * identity while VIPs and the interfaces of pods come and go, since those have no subnet.
  */
-function followDeadLinks(
+function memoizeDeadLinkFinder(
   allAddresses: HostState['addresses'],
   { links }: Pick<HostState, 'links'>,
   caches: Caches,

@@ -13,7 +13,10 @@ export interface FollowerReport extends Pick<ReconcileResult, 'failover' | 'bgp'
   readonly problems?: readonly ProblemStatus[];
 }
 
-/** Acts on the result of each reconcile. Most results are like the last, so it must be quick with those. */
+/**
+ * A part of the director that acts on the result of each reconcile. Most results are like the last, so it must be quick
+ * with those.
+ */
 export interface Follower {
   /** @param earlier the reports of the followers before it */
   follow(reconciled: Reconciled, earlier: FollowerReport): FollowerReport;

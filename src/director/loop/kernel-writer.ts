@@ -39,7 +39,7 @@ export class KernelWriter {
   #failures = new Map<string, ChangeFailure>();
   #dueAtMs = Infinity;
   /** What the last plan was made from, if all of it was applied. */
-  #settled = {};
+  #lastAppliedInputs = {};
 
   constructor(options: KernelWriterOptions) {
     this.#options = options;
@@ -65,8 +65,8 @@ export class KernelWriter {
     const inputs = { desired, isComplete, version, table, rules: plan.packetRules };
     // If the same plan was fully applied before, nothing is written. Otherwise a write that the host accepts without
     // effect would be repeated each second.
-    const due = isSameInputs(this.#settled, inputs) ? [] : plan.changes;
-    const withoutEarlyReleases = this.#releases.select(due, desired, resources.addressPools, nowMs);
+    const dueChanges = isSameInputs(this.#lastAppliedInputs, inputs) ? [] : plan.changes;
+    const withoutEarlyReleases = this.#releases.select(dueChanges, desired, resources.addressPools, nowMs);
     const uncontested = this.#conflictingWriter.select(withoutEarlyReleases, nowMs);
     const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs, () =>
       listStartingVips(health.memory, desired),
@@ -84,8 +84,9 @@ export class KernelWriter {
       desired,
       observed: host.state,
     });
-    const isDone = result.applied.length === due.length && plan.drains.length === 0 && !plan.needsFollowUp;
-    this.#settled = isDone ? inputs : {};
+    const isDone =
+      result.applied.length === dueChanges.length && plan.drains.length === 0 && !plan.needsFollowUp;
+    this.#lastAppliedInputs = isDone ? inputs : {};
     this.#noteResult(plan, result, isRampStep);
     return { result, failures: this.#failures, conflictingWriter: this.#conflictingWriter.describe() };
   }
@@ -120,9 +121,9 @@ export class KernelWriter {
   #collectFailures(plan: ChangePlan, result: ApplyResult): Map<string, ChangeFailure> {
     const failures = new Map<string, ChangeFailure>();
     if (this.#failures.size > 0) {
-      const wanted = new Set(plan.changes.map(formatChangeKey));
-      for (const change of result.applied) wanted.delete(formatChangeKey(change));
-      for (const [key, failure] of this.#failures) if (wanted.has(key)) failures.set(key, failure);
+      const plannedKeys = new Set(plan.changes.map(formatChangeKey));
+      for (const change of result.applied) plannedKeys.delete(formatChangeKey(change));
+      for (const [key, failure] of this.#failures) if (plannedKeys.has(key)) failures.set(key, failure);
     }
     for (const failure of result.failures) failures.set(failure.key, failure);
     return failures;

@@ -17,7 +17,8 @@ interface OpenScriptsOptions extends ScriptOptions {
 }
 
 /**
- * Continues the scripts and routes of the last director. Call it before the first reconcile.
+ * Opens the user's scripts (hooks and tracked scripts) and the routes of `virtualRouting`, and continues from the state
+ * that the last director process has saved. Call it before the first reconcile.
  * @returns undefined if the configuration has none
  */
 export function openScripts(
@@ -33,7 +34,7 @@ export function openScripts(
   const file = new ScriptMemoryFile(stateDirectory, logger);
   const memory = file.read();
   // The saved state of the scripts counts only if the last director wrote it. An older release may have run hooks in
-  // between without saving that.
+  // between without saving that. An unreadable status file is left in place here.
   const lastStatus = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, {
     keepAside: false,
   }).value;
@@ -43,7 +44,7 @@ export function openScripts(
   return new DirectorScripts(configuration, {
     ...options,
     memory: isCurrent ? memory : undefined,
-    isHolding: failover?.hasSharedAddresses === true,
+    hadVipsAtStart: failover?.hasSharedAddresses === true,
     routing: virtualRouting && new VirtualRouting(virtualRouting, options, wake),
     saveMemory: (next) => file.write(next, pid),
     onChange: wake,

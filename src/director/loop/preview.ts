@@ -46,7 +46,8 @@ const clusterTimeoutMs = 15_000;
 /** Returns the changes that a director on this folder would make in its next reconcile. */
 export function previewManifests(folder: string, options: PreviewOptions): Promise<Preview> {
   const { clock, logger } = options;
-  const lastGood = new LastGoodStore(options.stateDirectory, logger, { keepAside: false });
+  // A preview changes nothing, so an unreadable file is not renamed (`renamesUnreadable`).
+  const lastGood = new LastGoodStore(options.stateDirectory, logger, { renamesUnreadable: false });
   const source = new ManifestSource({
     folder: openManifestFolder(folder),
     path: folder,
@@ -72,7 +73,7 @@ export async function previewCluster(
   const { clock, timers, logger } = options;
   const { nodeName, credentials, random, userAgent } = cluster;
   const connection = connectCluster({ ...credentials, timers, random, userAgent, clock });
-  const lastGood = new LastGoodStore(options.stateDirectory, logger, { keepAside: false });
+  const lastGood = new LastGoodStore(options.stateDirectory, logger, { renamesUnreadable: false });
   const lastGoodObjects = lastGood.load();
   const kinds = watchClusterKinds({ connection, logger, lastGood: lastGoodObjects, onHealth: () => {} });
   const ownDirector = watchOwnDirector({
@@ -115,9 +116,9 @@ async function previewReconcile(
 ): Promise<Preview> {
   const host = openHost(options);
   try {
-    let served: LastGood | undefined;
+    let lastGoodObjects: LastGood | undefined;
     const ramps = previewRamps(host, ({ owner }) => {
-      const resource = (served ??= lastGood.load()).objects.get(formatObjectRef(owner))?.resource;
+      const resource = (lastGoodObjects ??= lastGood.load()).objects.get(formatObjectRef(owner))?.resource;
       return resource?.kind === 'RealServer' ? resource.spec.weight : undefined;
     });
     const { ledger, damage } = readLedgerOnly(options.stateDirectory);

@@ -22,7 +22,8 @@ export interface RampHost {
 export interface RampStage {
   readonly dueAtMs?: number | undefined;
   /**
-   * Whether the services were unchanged at the last call, so that only a step of a ramp can have changed the result.
+   * Whether the services were unchanged at the last call, so that only the periodic step of a ramp can have changed the
+   * result.
    */
   readonly hasOnlyStepped?: boolean;
   apply(desired: DesiredState, nowMs: number): Promise<DesiredState> | DesiredState;
@@ -35,12 +36,16 @@ interface WatchedService {
   readonly ramped: DesiredVirtualService;
 }
 
+/**
+ * The interval at which running ramps and dampers read the connection counts and recompute weights. Each such update is
+ * a step.
+ */
 const stepMs = 1000;
 /**
- * The servers that one step may read. With more in running ramps, the interval between steps grows. With more in
- * running dampers, the dampers skip steps.
+ * The number of servers that one step may read. If running ramps have more, the interval between steps grows. If
+ * running dampers have more, the dampers skip steps.
  */
-const rampedPerStep = 2000;
+const maxServersPerStep = 2000;
 /**
  * Services without a running ramp take turns in being watched, this many at a time, so that the cost does not grow with
  * their number.
@@ -51,7 +56,10 @@ const stepsPerTurn = 10;
 /** IP_VS_TCP_S_TIME_WAIT, which has no setting. */
 const timeWaitSeconds = 120;
 
-/** Runs the default ramp and the damper of `health/policy`, and decides when it reads a service's counts. */
+/**
+ * Runs the ramp (an automatic slow start) and the damper (which lowers the weight of a server with a backlog) of each
+ * service, and decides when a service's connection counts are read.
+ */
 export class Ramps implements RampStage {
   hasOnlyStepped = false;
   readonly #host: RampHost;
@@ -84,7 +92,7 @@ export class Ramps implements RampStage {
       this.#step(key, desired, nowMs);
       if (index % 32 === 31) await new Promise((resolve) => setImmediate(resolve));
     }
-    // Later steps find changes fastest in a map that derives from the last one.
+    // Later stages of the reconcile find changes fastest in a map that derives from the last one.
     const edits = [...edited, ...keys].map(
       (key) => [key, this.#watched.get(key)?.ramped ?? services.get(key)] as const,
     );
@@ -96,7 +104,7 @@ export class Ramps implements RampStage {
 
   /** @returns whether the service needs a step now */
   #noteEdit(key: string, service: DesiredVirtualService | undefined): boolean {
-    const kind = kindOf(service);
+    const kind = queueNameOf(service);
     for (const [name, queue] of Object.entries(this.#queues))
       if (name === kind) queue.add(key);
       else if (queue.delete(key)) this.#watched.delete(key);
@@ -124,8 +132,8 @@ export class Ramps implements RampStage {
       if (ramp.isRunning) running[base.hasDamper ? 'dampers' : 'ramps'] += base.realServers.size;
       else if (!inTurn.has(key)) this.#watched.delete(key);
     }
-    this.#stepAtMs = nowMs + stepMs * Math.max(1, running.ramps / rampedPerStep);
-    const skipsDampers = this.#steps % Math.ceil(running.dampers / rampedPerStep) > 0;
+    this.#stepAtMs = nowMs + stepMs * Math.max(1, running.ramps / maxServersPerStep);
+    const skipsDampers = this.#steps % Math.ceil(running.dampers / maxServersPerStep) > 0;
     const keys = [...inTurn, ...this.#watched.keys()];
     return skipsDampers ? keys.filter((key) => !this.#queues.dampers.has(key)) : keys;
   }
@@ -151,7 +159,7 @@ export class Ramps implements RampStage {
       last?.ramp ??
       (base.hasDamper
         ? new Damper(this.#input?.has(key) === true ? undefined : this.#weightsBefore(key))
-        : new Ramp(this.#weightsBefore(key), rateOf(observed), nowMs));
+        : new Ramp(this.#weightsBefore(key), connectionRateOf(observed), nowMs));
     const settings: RampSettings = {
       countedMs:
         1000 *
@@ -180,9 +188,9 @@ export function previewRamps(
   host: RampHost,
   servedWeightOf: (server: DesiredRealServer) => number | undefined,
 ): RampStage {
-  const keep = (key: string, service: DesiredVirtualService): DesiredVirtualService => {
+  const keepKernelWeights = (key: string, service: DesiredVirtualService): DesiredVirtualService => {
     const weights = weightsOf(host.state.table.get(key));
-    if (kindOf(service) === undefined || isSameMap(weights, weightsOf(service))) return service;
+    if (queueNameOf(service) === undefined || isSameMap(weights, weightsOf(service))) return service;
     const observed = [...(host.state.table.get(key)?.realServers.values() ?? [])];
     if (
       observed.every(({ connections }) => connections.active + connections.inactive <= negligibleConnections)
@@ -198,7 +206,9 @@ export function previewRamps(
   return {
     apply: (desired) => ({
       ...desired,
-      services: new Map([...desired.services].map(([key, service]) => [key, keep(key, service)])),
+      services: new Map(
+        [...desired.services].map(([key, service]) => [key, keepKernelWeights(key, service)]),
+      ),
     }),
   };
 }
@@ -207,13 +217,13 @@ export function previewRamps(
  * Whether a service gets a ramp, a damper or neither. It gets a damper only if its weights are equal: under `wrr`,
  * unequal weights are shares that the user has chosen, so they stay exact.
  */
-function kindOf(service: DesiredVirtualService | undefined): 'ramps' | 'dampers' | undefined {
+function queueNameOf(service: DesiredVirtualService | undefined): 'ramps' | 'dampers' | undefined {
   if (service?.policy.hasDefaultRamp) return weightsOf(service).size > 1 ? 'ramps' : undefined;
   const weights = service?.hasDamper ? [...weightsOf(service).values()] : [];
   return weights.length > 1 && new Set(weights).size === 1 ? 'dampers' : undefined;
 }
 
-function rateOf(observed: ReadonlyMap<string, ObservedRealServer>): number {
+function connectionRateOf(observed: ReadonlyMap<string, ObservedRealServer>): number {
   return [...observed.values()].reduce((sum, { stats }) => sum + Number(stats?.connectionsPerSecond ?? 0), 0);
 }
 
@@ -237,14 +247,14 @@ function withWeights(
 ): DesiredVirtualService {
   if (ramped === undefined) return service;
   const realServers = new Map(service.realServers);
-  const lowered = service.hasDamper ? ({ isDamped: true } as const) : ({ isRamping: true } as const);
+  const loweredFlag = service.hasDamper ? ({ isDamped: true } as const) : ({ isRamping: true } as const);
   for (const [key, server] of realServers) {
     const weight = ramped.weights.get(key) ?? 0;
     if (weight === server.config.weight) continue;
     realServers.set(key, {
       ...server,
       config: { ...server.config, weight },
-      ...(weight < Math.round(server.config.weight * ramped.scale) && lowered),
+      ...(weight < Math.round(server.config.weight * ramped.scale) && loweredFlag),
     });
   }
   return { ...service, realServers };

@@ -58,9 +58,9 @@ export interface ReconcilePlannerOptions
   readonly health?: DirectorHealth | undefined;
   /** Undefined in a cluster, where the controller computes weights. */
   readonly weights?: Pick<DirectorWeights, 'apply'> | undefined;
-  /** @default those of a running director */
+  /** @default the ramps of a running director */
   readonly ramps?: RampStage;
-  /** Everything that `plan` keeps between reconciles. @default new ones */
+  /** Everything that `plan` keeps between reconciles. @default new caches */
   readonly caches?: Caches;
 }
 
@@ -73,6 +73,7 @@ export interface HostCheck {
 
 /** What a reconcile has read, and what it will change. */
 export interface PlannedReconcile {
+  /** The objects as their source has supplied them. */
   readonly view: DesiredView;
   /**
    * The pools that decide how VIPs are announced. They include the VIPs that stay in service after leaving the ranges
@@ -87,8 +88,9 @@ export interface PlannedReconcile {
   readonly fitness: FitnessDecision;
   /** The services without a route to any server. */
   readonly unrouted: ReadonlyMap<string, true>;
-  /** The current maintenance, if any. */
+  /** The maintenance that a user has requested to drain this director, if any. */
   readonly maintenance: Maintenance | undefined;
+  /** How far that drain has come. */
   readonly progress: MaintenanceProgress | undefined;
   readonly plan: ChangePlan;
   /** Whether only ramps have changed the services since the last reconcile. */
@@ -121,7 +123,7 @@ export class ReconcilePlanner {
   #countAtMs = Number.NEGATIVE_INFINITY;
   /** The desired state that the last reconcile without a failure applied. */
   #previous: ({ readonly desired: DesiredState } & Pick<ChangePlan, 'packetRules' | 'sysctls'>) | undefined;
-  #recounted: ChangePlan['servicesToRecount'] = [];
+  #servicesToRecount: ChangePlan['servicesToRecount'] = [];
   #healthWakeAtMs: number | undefined;
 
   constructor(options: ReconcilePlannerOptions) {
@@ -172,7 +174,7 @@ export class ReconcilePlanner {
     const isCountDue = check.isDriftCheck || clock.wallMs() >= this.#countAtMs;
     await host.readRealServers([
       ...this.#drainCounts.take(ledger.drains, isCountDue),
-      ...(check.isDriftCheck ? this.#recounted : []),
+      ...(check.isDriftCheck ? this.#servicesToRecount : []),
     ]);
     const nowMs = readTime?.() ?? clock.wallMs();
     const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
@@ -213,7 +215,7 @@ export class ReconcilePlanner {
       ledger.sysctlsBefore,
       this.#caches,
     );
-    this.#recounted = plan.servicesToRecount;
+    this.#servicesToRecount = plan.servicesToRecount;
     this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
     return {
       view,
@@ -237,8 +239,8 @@ export class ReconcilePlanner {
   }
 
   /**
-   * Plans a few VirtualServices again, to find missed changes. @returns their names if the result differs, which is a
-   * bug
+   * Plans a few VirtualServices again, to find missed changes.
+   * @returns their names if the result differs, which is a bug
    */
   resync(): Promise<readonly string[]> {
     return this.#declared.resync();
@@ -253,6 +255,10 @@ export class ReconcilePlanner {
     );
   }
 
+  /**
+   * Removes the VIPs that this director should not announce. During maintenance, it also sets all weights to 0, once
+   * the handover is over.
+   */
   #withdraw(
     effective: DesiredState,
     { withdrawn }: FitnessDecision,
@@ -274,10 +280,10 @@ export class ReconcilePlanner {
     const { health, clock, host } = this.#options;
     if (health === undefined) return { desired: declared, health: noHealth };
     const { table, links } = host.state;
-    const isMaintained = maintenance !== undefined || ledger.maintenance !== undefined;
+    const isInMaintenance = maintenance !== undefined || ledger.maintenance !== undefined;
     const evaluated = health.evaluate(
       declared,
-      isMaintained ? tableForHealth(table, declared, ledger) : table,
+      isInMaintenance ? tableForHealth(table, declared, ledger) : table,
       this.#uplinks.areAllDown(links, this.#declared.uplinks),
       this.#caches,
     );

@@ -36,13 +36,13 @@ const noVersions = {};
 /** Passes the result of a reconcile to the status, the log and the files for the next process. */
 export class ResultPublisher {
   readonly #options: ResultPublisherOptions;
-  readonly #programmed = new ProgrammedVersions();
+  readonly #programmedVersions = new ProgrammedVersions();
   readonly #caches = new Caches();
   readonly #settings: SettingsMonitor;
   #rejections: readonly Rejection[] = [];
   /** What the last status was made from. */
   #lastInputs: readonly object[] = [];
-  #findings: Pick<ReconcileResult, 'settings' | 'contested' | 'unfit'> = { contested: [] };
+  #hostProblems: Pick<ReconcileResult, 'settings' | 'contested' | 'unfit'> = { contested: [] };
   #last: { desired: DesiredState; added: readonly Rejection[]; merged: DesiredState } | undefined;
   readonly #locate: DesiredSource['locate'] = (object, path) => this.#options.source.locate(object, path);
 
@@ -87,6 +87,8 @@ export class ResultPublisher {
     { problems = [], ...outcome }: Outcome,
   ): ReconcileResult {
     const { host, configuration } = this.#options;
+    // `contested` are the VIPs that other hosts use too, and `awaited` are those that are still probed before they are
+    // bound.
     const { contested, awaited } = host.conflicts;
     const hostRejections = [
       ...rejectUnreachableVips(desired, outcome.failover, host.state, this.#caches),
@@ -111,17 +113,17 @@ export class ResultPublisher {
       podNetworkProblems: findPodNetworkProblems(host.state),
     };
     const settings = [...this.#settings.check(facts), ...listUnreadableTables(host.state), ...problems];
-    this.#findings = keepIfEqual(this.#findings, { settings, contested, unfit: fitness.unfit });
+    this.#hostProblems = keepIfEqual(this.#hostProblems, { settings, contested, unfit: fitness.unfit });
     return {
       ...outcome,
       view,
-      programmed: this.#programmed.update(view.cluster?.versions ?? noVersions, awaited),
+      programmed: this.#programmedVersions.update(view.cluster?.versions ?? noVersions, awaited),
       desired: this.#addRejections(
         desired,
         hostRejections,
         rejectContestedVips(desired, contested, sharedPools),
       ),
-      ...this.#findings,
+      ...this.#hostProblems,
       health,
       host: host.state,
       emptyServices: findEmptyServices(desired, host.state.table, this.#caches),
@@ -154,9 +156,9 @@ export class ResultPublisher {
     const { source, logger } = this.#options;
     const { removed, added } = diffLists(this.#rejections, rejections);
     this.#rejections = rejections;
-    const known = new Set(removed.map(formatRejection));
+    const reportedBefore = new Set(removed.map(formatRejection));
     for (const rejection of added) {
-      if (known.has(formatRejection(rejection))) continue;
+      if (reportedBefore.has(formatRejection(rejection))) continue;
       const place = source.locate(rejection.object, rejection.path);
       logger[rejection.severity === 'error' ? 'error' : 'warn'](rejection.message, {
         object: formatObjectRef(rejection.object),

@@ -27,7 +27,7 @@ export class StaleRouteRepair {
   readonly #startMs: number;
   /**
    * The DR servers that may have old connections, because this process has not added them as DR servers. The value is
-   * true if it has seen their method change, and false if they were already in the kernel at its start.
+   * true if this process has seen their method change, and false if they were already in the kernel at its start.
    */
   readonly #suspects = new Map<string, boolean>();
   /** When each VIP was last not on this host. An ARP request for it is normal then, and no sign of a broken route. */
@@ -94,14 +94,14 @@ export class StaleRouteRepair {
   #findBrokenRoutes(desired: DesiredState): void {
     const { traffic, conflicts, failover } = this.#host;
     const nowMs = this.#clock.monotonicMs();
-    const pending = new Set(traffic.listUnresolved('pending'));
+    const unresolvedIps = new Set(traffic.listUnresolved('pending'));
     const vipsOf = (entry: string): readonly IpAddress[] => {
       const service = desired.services.get(serviceOfEntry(entry));
       return service === undefined || service.isForProbes ? [] : listVipsOf(service.key, desired);
     };
     const isResolvingOwnVip = (vip: IpAddress): boolean => {
       if (!conflicts.isBound(vip) || failover?.isElsewhere(vip) === true) this.#absentAtMs.set(vip, nowMs);
-      return pending.has(vip) && nowMs - (this.#absentAtMs.get(vip) ?? this.#startMs) > resolutionMs;
+      return unresolvedIps.has(vip) && nowMs - (this.#absentAtMs.get(vip) ?? this.#startMs) > resolutionMs;
     };
     const getsClients = (entry: string): boolean => {
       const key = serviceOfEntry(entry);
@@ -114,7 +114,7 @@ export class StaleRouteRepair {
     );
     // The neighbour table names only the VIP and not the server, so servers that are known to have changed are repaired
     // first.
-    const changed = failing.filter(([, isSeen]) => isSeen);
+    const changed = failing.filter(([, wasChangeSeen]) => wasChangeSeen);
     for (const [entry] of changed.length > 0 ? changed : failing) {
       this.#toRepair.add(entry);
       for (const vip of vipsOf(entry)) this.#absentAtMs.set(vip, nowMs);

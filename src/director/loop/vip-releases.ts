@@ -11,7 +11,7 @@ import { maxEditMs, type Change, type DesiredState } from '#plan';
 export class VipReleases {
   readonly #isShared: (vip: IpAddress) => boolean;
   readonly #dueMs = new Map<IpAddress, number>();
-  #served: DesiredState['acceptedServices']['vips'] | undefined;
+  #lastVips: DesiredState['acceptedServices']['vips'] | undefined;
 
   constructor(isShared: (vip: IpAddress) => boolean) {
     this.#isShared = isShared;
@@ -25,9 +25,10 @@ export class VipReleases {
     nowMs: number,
   ): readonly Change[] {
     for (const [vip, dueMs] of this.#dueMs) if (dueMs <= nowMs || vips.has(vip)) this.#dueMs.delete(vip);
-    for (const { key, newValue } of listEdits(this.#served ?? vips, vips))
+    for (const { key, newValue } of listEdits(this.#lastVips ?? vips, vips))
+      // `maxEditMs` is the time within which the objects of one edit are expected to arrive.
       if (newValue === undefined && this.#isShared(key)) this.#dueMs.set(key, nowMs + maxEditMs);
-    this.#served = vips;
+    this.#lastVips = vips;
     if (this.#dueMs.size === 0) return changes;
     const isKept = (vip: IpAddress): boolean =>
       this.#dueMs.has(vip) && pools.some((pool) => isInPool(vip, pool));

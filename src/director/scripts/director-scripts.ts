@@ -28,29 +28,33 @@ const examineMs = 10_000;
  */
 const maxListedFailures = 10;
 
-/** The hooks, tracked scripts and routes of a director that runs from files. The prober runs the scripts of checks. */
+/**
+ * The hooks, tracked scripts and routes of a director that runs from files. A hook is a script that runs when a state
+ * changes. A tracked script runs periodically, and its result affects the VRRP priority. The scripts of health checks
+ * are not run here, but by the prober.
+ */
 export class DirectorScripts {
   readonly #options: DirectorScriptsOptions;
   readonly #scripts: ReadonlyMap<string, ScriptSpec>;
   readonly #hasHooks: boolean;
   readonly #tracked: readonly TrackedScript[];
   readonly #runner: HookRunner;
-  readonly #instances: HookStates;
-  readonly #services: HookStates;
+  readonly #instanceHooks: HookStates;
+  readonly #serviceHooks: HookStates;
   readonly #groups = new Map<number, VrrpView['groups'][number]>();
-  #compared: { readonly declared: DesiredState; readonly health: HealthMemory } | undefined;
+  #lastCompared: { readonly declared: DesiredState; readonly health: HealthMemory } | undefined;
   #examinedMs = Number.NEGATIVE_INFINITY;
-  #rejected: readonly ProblemStatus[] = [];
+  #scriptProblems: readonly ProblemStatus[] = [];
   #problems: readonly ProblemStatus[] = [];
 
   constructor({ scripts = [], hooks = [], trackedScripts = [] }: Settings, options: DirectorScriptsOptions) {
     this.#options = options;
     this.#scripts = new Map(scripts.map((script) => [script.name, script]));
     this.#hasHooks = hooks.length > 0;
-    this.#instances = new HookStates(hooks, this.#scripts, options.memory?.instances);
-    this.#services = new HookStates(hooks, this.#scripts);
+    this.#instanceHooks = new HookStates(hooks, this.#scripts, options.memory?.instances);
+    this.#serviceHooks = new HookStates(hooks, this.#scripts);
     this.#runner = new HookRunner(options, (run, failure) => {
-      for (const states of [this.#instances, this.#services]) states.finish(run, failure);
+      for (const states of [this.#instanceHooks, this.#serviceHooks]) states.finish(run, failure);
       if (failure === undefined) this.#saveMemory();
       else options.onChange();
     });
@@ -91,47 +95,50 @@ export class DirectorScripts {
     // keeps its last state, so no hook runs twice.
     if (routing?.reconcile() !== false && vrrp !== undefined) {
       const untested = this.#tracked.flatMap(({ spec, isUntested }) => (isUntested ? spec : []));
-      this.#runner.add(this.#instances.update(listInstances(vrrp, { failing: this.failing, untested })));
+      this.#runner.add(this.#instanceHooks.update(listInstances(vrrp, { failing: this.failing, untested })));
     }
-    if (this.#hasHooks && (this.#compared?.declared !== declared || this.#compared.health !== health)) {
+    if (
+      this.#hasHooks &&
+      (this.#lastCompared?.declared !== declared || this.#lastCompared.health !== health)
+    ) {
       const subjects = [...listServices(declared, health)];
-      this.#services.keepOnly(subjects);
-      this.#runner.add(this.#services.update(subjects));
-      this.#compared = { declared, health };
+      this.#serviceHooks.keepOnly(subjects);
+      this.#runner.add(this.#serviceHooks.update(subjects));
+      this.#lastCompared = { declared, health };
     }
     this.#saveMemory();
     this.#problems = [
-      ...this.#listRejected(),
-      ...warn('trackedScripts', 'TrackedScriptFails', this.#tracked.flatMap(describeTracked)),
-      ...warn('hooks', 'HookFailed', [
-        ...this.#instances.failures,
-        ...this.#services.failures.slice(0, maxListedFailures),
+      ...this.#listScriptProblems(),
+      ...toWarnings('trackedScripts', 'TrackedScriptFails', this.#tracked.flatMap(describeTracked)),
+      ...toWarnings('hooks', 'HookFailed', [
+        ...this.#instanceHooks.failures,
+        ...this.#serviceHooks.failures.slice(0, maxListedFailures),
       ]),
-      ...warn('virtualRouting', 'RouteFailed', routing?.failures ?? []),
+      ...toWarnings('virtualRouting', 'RouteFailed', routing?.failures ?? []),
     ];
   }
 
   async close(): Promise<void> {
     for (const tracked of this.#tracked) tracked.close();
     await Promise.all([this.#runner.close(), this.#options.routing?.close()]);
-    const { delivered } = this.#instances;
+    const { handledEvents } = this.#instanceHooks;
     const runs = Array.from(this.#groups.values(), (group) => describeInstance(group, 'Stop'))
-      .filter(({ name }) => name in delivered)
-      .flatMap((subject) => this.#instances.listRuns(subject));
+      .filter(({ name }) => name in handledEvents)
+      .flatMap((subject) => this.#instanceHooks.listRuns(subject));
     if (runs.length > 0) await this.#options.onStop(runs);
   }
 
   #saveMemory(): void {
     const results = Object.fromEntries(this.#tracked.flatMap((tracked) => tracked.results));
-    this.#options.saveMemory({ instances: this.#instances.delivered, results });
+    this.#options.saveMemory({ instances: this.#instanceHooks.handledEvents, results });
   }
 
-  #listRejected(): readonly ProblemStatus[] {
+  #listScriptProblems(): readonly ProblemStatus[] {
     const { clock, logger } = this.#options;
-    if (clock.monotonicMs() - this.#examinedMs < examineMs) return this.#rejected;
+    if (clock.monotonicMs() - this.#examinedMs < examineMs) return this.#scriptProblems;
     this.#examinedMs = clock.monotonicMs();
-    const known = new Set(this.#rejected.map(({ message }) => message));
-    this.#rejected = [...this.#scripts.values()].flatMap((script) => {
+    const known = new Set(this.#scriptProblems.map(({ message }) => message));
+    this.#scriptProblems = [...this.#scripts.values()].flatMap((script) => {
       const why = findScriptProblem(script);
       if (why === undefined) return [];
       const message = `The script ${script.name} ${why}.`;
@@ -143,9 +150,9 @@ export class DirectorScripts {
         message,
       } as const;
     });
-    for (const { message, reason } of this.#rejected)
+    for (const { message, reason } of this.#scriptProblems)
       if (!known.has(message)) logger.error(message, { reason });
-    return this.#rejected;
+    return this.#scriptProblems;
   }
 }
 
@@ -155,6 +162,6 @@ function describeTracked({ spec, fault }: TrackedScript): readonly string[] {
   return [`The script ${spec.script} ${fault}, so this director ${effect}.`];
 }
 
-function warn(where: string, reason: Reason, messages: readonly string[]): readonly ProblemStatus[] {
+function toWarnings(where: string, reason: Reason, messages: readonly string[]): readonly ProblemStatus[] {
   return messages.map((message) => ({ where, object: undefined, severity: 'warning', reason, message }));
 }

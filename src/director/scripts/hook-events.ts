@@ -13,6 +13,10 @@ export interface HookSubject extends Pick<HookSpec, 'port' | 'protocol' | 'rip' 
   readonly service?: string;
 }
 
+/**
+ * The state of the VRRP election. Each group is one VRRP instance, and `isMaster` means that this director is its
+ * master.
+ */
 export interface VrrpView {
   readonly groups: readonly {
     readonly virtualRouterId: number;
@@ -20,12 +24,14 @@ export interface VrrpView {
     readonly isMaster: boolean;
   }[];
   readonly isDecided: boolean;
+  /** The VRRP interface, if it has no link. */
   readonly deadVrrpDevice: string | undefined;
 }
 
 /**
  * Lists the VRRP instances that have a known state. One that is still being elected is left out, because a hook for
- * Backup may stop the service of a director that is about to be master.
+ * Backup may stop the service of a director that is about to be master. `failing` and `untested` are the tracked
+ * scripts that fail, and those without a result yet.
  */
 export function listInstances(
   { groups, isDecided, deadVrrpDevice }: VrrpView,

@@ -10,6 +10,7 @@ export interface ScriptOptions {
   readonly start?: typeof startScript | undefined;
 }
 
+/** One execution of a hook, which is a user's script that runs when a state changes. */
 export interface HookRun {
   readonly hook: HookSpec;
   readonly script: ScriptSpec;
@@ -34,7 +35,9 @@ const maxWaiting = 4096;
  */
 const maxBlockingMs = 60_000;
 const maxBlockingOnStopMs = 2000;
+/** How often waiting hooks are tried again. */
 const wakeMs = 500;
+/** How long `close` waits for the remaining hooks. */
 const stopMs = 5000;
 
 /** @param failure the rest of a sentence about the script, or undefined after a success */
@@ -119,7 +122,7 @@ export class HookRunner {
     const { timers, start = startScript } = this.#options;
     const { timeoutSeconds } = run.hook;
     let whyKilled: string | undefined;
-    const end = start(run.script, run.variables, (result) => {
+    const killScript = start(run.script, run.variables, (result) => {
       cancel();
       this.#running.delete(running);
       this.#report(run, whyKilled ?? describeFailure(result));
@@ -127,7 +130,7 @@ export class HookRunner {
     });
     const kill = (why: string): void => {
       whyKilled ??= why;
-      end();
+      killScript();
     };
     const cancel = timers.after(timeoutSeconds * 1000, () => kill(`was killed after ${timeoutSeconds} s`));
     const running = { ...run, startedMs: nowMs, kill };

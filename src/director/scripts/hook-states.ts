@@ -18,7 +18,7 @@ interface SubjectState {
 export class HookStates {
   readonly #hooks: readonly HookSpec[];
   readonly #scripts: ReadonlyMap<string, ScriptSpec>;
-  readonly #earlier: ScriptMemory['instances'];
+  readonly #savedStates: ScriptMemory['instances'];
   readonly #states = new Map<string, SubjectState>();
   readonly #failures = new Map<string, string>();
 
@@ -26,11 +26,11 @@ export class HookStates {
   constructor(
     hooks: readonly HookSpec[],
     scripts: ReadonlyMap<string, ScriptSpec>,
-    earlier: ScriptMemory['instances'] = {},
+    savedStates: ScriptMemory['instances'] = {},
   ) {
     this.#hooks = hooks;
     this.#scripts = scripts;
-    this.#earlier = earlier;
+    this.#savedStates = savedStates;
   }
 
   /** A sentence for each subject with a failed hook for its present state. */
@@ -39,12 +39,12 @@ export class HookStates {
   }
 
   /** The last event of each subject and the hooks that have succeeded for it, to be saved for the next process. */
-  get delivered(): ScriptMemory['instances'] {
+  get handledEvents(): ScriptMemory['instances'] {
     const present = Array.from(
       this.#states,
       ([name, { subject, done }]) => [name, { event: subject.event, done }] as const,
     );
-    return { ...this.#earlier, ...Object.fromEntries(present) };
+    return { ...this.#savedStates, ...Object.fromEntries(present) };
   }
 
   /** @returns the runs that bring the hooks up to date with these subjects */
@@ -56,8 +56,8 @@ export class HookStates {
         this.#states.set(name, { ...before, subject });
         return [];
       }
-      const earlier = before === undefined ? this.#earlier[name] : undefined;
-      const done = earlier?.event === event ? [...earlier.done] : [];
+      const savedState = before === undefined ? this.#savedStates[name] : undefined;
+      const done = savedState?.event === event ? [...savedState.done] : [];
       const due = before !== undefined || runsAtStart ? this.listRuns(subject) : [];
       const runs = due.filter(({ script }) => !done.includes(script.name));
       this.#states.set(name, { subject, runs, done });
@@ -69,8 +69,8 @@ export class HookStates {
   /** Forgets all other subjects. */
   keepOnly(subjects: readonly HookSubject[]): void {
     const names = new Set(subjects.map(({ name }) => name));
-    for (const known of [this.#states, this.#failures])
-      for (const name of known.keys()) if (!names.has(name)) known.delete(name);
+    for (const map of [this.#states, this.#failures])
+      for (const name of map.keys()) if (!names.has(name)) map.delete(name);
   }
 
   /** Records the end of a run, unless its event is outdated. */

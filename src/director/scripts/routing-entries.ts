@@ -13,19 +13,19 @@ const protocol = '18';
 
 /**
  * Returns the interface of each address on a link of this host.
- * @param before the last result. While keepalived restarts, the director keeps a VIP on `lo`, and the VIP then keeps
- * its earlier interface in the result.
+ * @param before the last result. While keepalived restarts, the director parks a VIP on `lo` (`withdrawnVipDevice`),
+ * and the VIP then keeps its earlier interface in the result.
  */
 export function locateAddresses(
   addresses: readonly ObservedAddress[],
   before: ReadonlyMap<IpAddress, string>,
 ): ReadonlyMap<IpAddress, string> {
-  const waiting = addresses.filter(
+  const parkedVips = addresses.filter(
     (address) => address.device === withdrawnVipDevice && isOwnAddress(address, false),
   );
-  const waitingIps = new Set(waiting.map(({ ip }) => ip));
+  const parkedIps = new Set(parkedVips.map(({ ip }) => ip));
   return new Map([
-    ...[...before].filter(([ip]) => waitingIps.has(ip)),
+    ...[...before].filter(([ip]) => parkedIps.has(ip)),
     ...addresses.filter(({ device }) => isAnnouncedOn(device)).map(({ ip, device }) => [ip, device] as const),
   ]);
 }
@@ -39,9 +39,9 @@ export function computeEntries(
   devices: ReadonlyMap<IpAddress, string>,
   addresses: readonly ObservedAddress[],
 ): readonly RoutingEntry[] {
-  const held = specs.filter(({ vip }) => devices.has(vip));
+  const heldSpecs = specs.filter(({ vip }) => devices.has(vip));
   const subnets = new Map<string, { readonly subnet: Cidr; readonly vip: IpAddress }>();
-  for (const { vip, prefixLength } of held) {
+  for (const { vip, prefixLength } of heldSpecs) {
     if (prefixLength === undefined) continue;
     const subnet = { address: maskAddress(vip, prefixLength), prefixLength };
     const route = `${formatCidr(subnet)} dev ${devices.get(vip)}`;
@@ -64,8 +64,8 @@ export function computeEntries(
   return [
     ...new Set([
       ...Array.from(subnets, ([route, { vip }]) => `route ${route} src ${vip}`),
-      ...held.flatMap(({ routes = [] }) => routes.map((route) => `route ${withSource(route)}`)),
-      ...held.flatMap(({ rules = [] }) => rules.map((rule) => `rule ${rule}`)),
+      ...heldSpecs.flatMap(({ routes = [] }) => routes.map((route) => `route ${withSource(route)}`)),
+      ...heldSpecs.flatMap(({ rules = [] }) => rules.map((rule) => `rule ${rule}`)),
     ]),
   ];
 }
@@ -76,10 +76,10 @@ export function computeEntries(
 export function listArguments(action: 'add' | 'del', entry: RoutingEntry): readonly string[] {
   const [kind, ...words] = entry.trim().split(/ +/);
   // The next hops of a multipath route must come last.
-  const marked = words.some((word) => /^proto(?:col)?$/.test(word))
+  const wordsWithProtocol = words.some((word) => /^proto(?:col)?$/.test(word))
     ? words
     : ['protocol', protocol, ...words];
-  if (kind === 'route') return ['route', action === 'add' ? 'prepend' : action, ...marked];
+  if (kind === 'route') return ['route', action === 'add' ? 'prepend' : action, ...wordsWithProtocol];
   const family = /\binet6\b|\b(?:from|to) +\S*:/.test(entry) ? '-6' : '-4';
-  return [family, 'rule', action, ...marked.filter((word) => !/^inet6?$/.test(word))];
+  return [family, 'rule', action, ...wordsWithProtocol.filter((word) => !/^inet6?$/.test(word))];
 }

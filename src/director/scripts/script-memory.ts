@@ -35,7 +35,7 @@ export const scriptMemoryFormat: StoredFormat<StoredMemory> = {
   fallback: 'The hooks of the present VRRP state run again.',
 };
 
-/** The file is not synced to disk, because it has no value after a reboot. */
+/** Reads and writes the `ScriptMemory`. The file is not synced to disk, because it has no value after a reboot. */
 export class ScriptMemoryFile {
   readonly #path: string;
   readonly #logger: Logger;

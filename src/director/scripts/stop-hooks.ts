@@ -1,6 +1,7 @@
 /**
- * A director that exits cannot know whether this is a restart, which moves no VIP and must not stop the application. So
- * it leaves its `Stop` hooks to a process that waits for the next director.
+ * `Stop` hooks are the user's scripts that run when a director ends. A director that exits cannot know whether this is
+ * a restart, which moves no VIP and must not stop the application. So it leaves its `Stop` hooks to a process that
+ * waits for the next director.
  */
 import { isLvsError } from '#base';
 import { acquireDirectorLock, type DirectorLock } from '#restart';
@@ -18,7 +19,10 @@ export interface StopHooks {
 }
 
 const pollMs = 250;
-/** Another director takes the VIPs after 15 s, and should find the application stopped. */
+/**
+ * How long to wait for the next director. Another director takes the VIPs after 15 s, and should find the application
+ * stopped.
+ */
 const restartMs = 12_000;
 /** `cleanup` holds the director's lock for less than this, so whoever holds it longer is a director. */
 const cleanUpMs = 15_000;
@@ -44,9 +48,10 @@ export async function awaitRestart(
   const dueMs = clock.monotonicMs() + restartMs;
   do {
     await new Promise<void>((resolve) => void timers.after(pollMs, resolve));
-    const writer = file.read()?.pid;
-    if (writer !== undefined && writer !== hooks.pid) return;
-    if (writer !== undefined && !isUrgent() && clock.monotonicMs() < dueMs) continue;
+    // A new director writes its own pid into the file, and a cleanup deletes the file.
+    const writerPid = file.read()?.pid;
+    if (writerPid !== undefined && writerPid !== hooks.pid) return;
+    if (writerPid !== undefined && !isUrgent() && clock.monotonicMs() < dueMs) continue;
     // The hooks run under the director's lock, so that a director that starts now cannot run its own hooks before them.
     const lock = await tryLock(hooks, options);
     if (lock === undefined) continue;

@@ -10,7 +10,7 @@ export interface TrackingOptions extends ScriptOptions {
    * Whether this host had VIPs before the director started. If so, it does not lose them merely because a script has no
    * result yet.
    */
-  readonly isHolding: boolean;
+  readonly hadVipsAtStart: boolean;
   /** Called when a reconcile has something new to apply or to report. */
   readonly onChange: () => void;
 }
@@ -31,21 +31,22 @@ export class TrackedScript {
     this.spec = spec;
     this.#script = script;
     this.#options = options;
-    const { memory, isHolding } = options;
+    const { memory, hadVipsAtStart } = options;
     const savedResult = new Map(Object.entries(memory?.results ?? {})).get(spec.script);
+    // With `reverse`, a script counts as a fault while it passes.
     const wasFit = (savedResult === null) !== spec.reverse;
     if (savedResult === undefined) {
-      if (spec.initiallyFailed === true && !isHolding)
+      if (spec.initiallyFailed === true && !hadVipsAtStart)
         [this.#isPassing, this.#cause] = [false, 'has not passed yet'];
       // A saved result is reused if the host holds VIPs, or if it was a fault. A saved success must not win VIPs for a
       // host that has none.
-    } else if (isHolding || !wasFit)
+    } else if (hadVipsAtStart || !wasFit)
       [this.#isPassing, this.#cause] = [savedResult === null, savedResult ?? 'passed'];
   }
 
   /** Whether the director has to wait for the first result before it competes for VIPs. */
   get isUntested(): boolean {
-    return this.#isPassing === undefined && !this.#options.isHolding;
+    return this.#isPassing === undefined && !this.#options.hadVipsAtStart;
   }
 
   /** Its entry of `ScriptMemory.results`, once it has one. */

@@ -28,10 +28,11 @@ const maxPauseMs = 30_000;
 /** Returns the routes and rules that an earlier process has added. */
 export function readRouting(
   { stateDirectory, logger }: RoutingFileOptions,
-  keepAside: boolean,
+  renamesUnreadable: boolean,
 ): readonly RoutingEntry[] {
   return (
-    loadStoredFile(join(stateDirectory, routingFile), routingFormat, { logger, keepAside })?.entries ?? []
+    loadStoredFile(join(stateDirectory, routingFile), routingFormat, { logger, keepAside: renamesUnreadable })
+      ?.entries ?? []
   );
 }
 
@@ -94,8 +95,8 @@ export class VirtualRouting {
   }
 
   /**
-   * Starts to apply the entries, if they have changed or a check is due. @returns whether the entries for the present
-   * addresses have been applied
+   * Starts to apply the entries, if they have changed or a check is due.
+   * @returns whether the entries for the present addresses have been applied
    */
   reconcile(): boolean {
     this.#observe();

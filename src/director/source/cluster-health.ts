@@ -3,6 +3,7 @@ import { bgpPeerType, serviceCidrType } from '#cluster';
 import type { ReflectorHealth, ResourceType } from '#kube';
 import type { DesiredView } from './desired-source.ts';
 
+/** The state of the watch of one Kubernetes kind. */
 export interface KindHealth {
   readonly type: ResourceType;
   readonly health: ReflectorHealth;

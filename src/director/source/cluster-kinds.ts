@@ -83,7 +83,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
     });
     return kind;
   };
-  const watchCustomResource = <T extends SlimResource>(
+  const watchCustomResource = <T extends CustomResourceFields>(
     type: ResourceType,
     parse: (object: KubeObject) => Json<T>,
     savedObjects: readonly T[] = [],
@@ -127,7 +127,8 @@ export function clusterKindList(kinds: ClusterKinds): readonly WatchedKind<unkno
   return Object.values<WatchedKind<unknown>>({ ...kinds });
 }
 
-interface SlimResource {
+/** The fields that the director's custom resources have in common. */
+interface CustomResourceFields {
   readonly kind: string;
   readonly metadata: {
     readonly name: string;
@@ -143,7 +144,7 @@ interface SlimResource {
 const serviceOwnerAnnotations = { [ownerKindAnnotation]: 'Service' };
 
 /** Drops fields that a director never reads, because the store holds thousands of these objects for months. */
-function dropUnusedFields<T extends SlimResource>(resource: T): T {
+function dropUnusedFields<T extends CustomResourceFields>(resource: T): T {
   const { name, namespace, uid, creationTimestamp, controller } = resource.metadata;
   const { addresses, ports, intercept } = resource.status ?? {};
   const { status: _whole, ...rest } = resource;

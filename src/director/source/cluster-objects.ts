@@ -35,10 +35,10 @@ export class ClusterObjects {
       new Caches(),
     );
     for (const name of ['virtualServices', 'realServers', 'realServerSlices', 'virtualAddresses'] as const) {
-      const known = name === 'virtualAddresses' ? [] : (lastGood[name] ?? []);
+      const savedObjects = name === 'virtualAddresses' ? [] : (lastGood[name] ?? []);
       this.#changed.set(
         kinds[name],
-        new Set([...known.map(({ metadata }) => objectKey(metadata)), ...kinds[name].store.keys()]),
+        new Set([...savedObjects.map(({ metadata }) => objectKey(metadata)), ...kinds[name].store.keys()]),
       );
     }
   }
@@ -53,25 +53,30 @@ export class ClusterObjects {
 
   update(): void {
     const [kinds, last] = [this.#kinds, this.#current];
-    const pending = this.#takeChanges(kinds.virtualServices);
+    // The changed VirtualServices. Only those that have no status yet stay in this map.
+    const pendingVirtualServices = this.#takeChanges(kinds.virtualServices);
     const effective = new Map(
-      [...pending].map(([key, stored]) => [
+      [...pendingVirtualServices].map(([key, stored]) => [
         key,
         stored && toEffective(stored, last.virtualServices.get(key)),
       ]),
     );
-    const awaiting = new Map(
-      [...effective].map(([key, resource]) => [key, withAwaitedPorts(resource, pending.get(key))]),
+    const awaitingPorts = new Map(
+      [...effective].map(([key, resource]) => [
+        key,
+        withAwaitedPorts(resource, pendingVirtualServices.get(key)),
+      ]),
     );
-    for (const [key, resource] of effective) if (resource !== undefined) pending.set(key, undefined);
+    for (const [key, resource] of effective)
+      if (resource !== undefined) pendingVirtualServices.set(key, undefined);
     const records = [...this.#takeChanges(kinds.virtualAddresses)].flatMap(([name, stored]) => {
       const ip = addressOfName(name);
       return ip === undefined ? [] : [[ip, stored?.spec] as const];
     });
     const next = {
       virtualServices: withEdits(last.virtualServices, effective),
-      pendingVirtualServices: withEdits(last.pendingVirtualServices, pending),
-      awaitingPorts: withEdits(last.awaitingPorts ?? emptyMap, awaiting),
+      pendingVirtualServices: withEdits(last.pendingVirtualServices, pendingVirtualServices),
+      awaitingPorts: withEdits(last.awaitingPorts ?? emptyMap, awaitingPorts),
       realServers: withEdits(last.realServers, this.#takeChanges(kinds.realServers)),
       realServerSlices: withEdits(
         last.realServerSlices ?? emptyMap,

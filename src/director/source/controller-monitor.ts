@@ -17,7 +17,7 @@ export interface ControllerSilence {
 }
 
 /**
- * Detects that no controller is running, in which case statuses freeze but still look healthy. The evidence is a
+ * Detects that no controller is running, in which case statuses freeze but still look healthy. The sign of that is a
  * VirtualService with a status that has not caught up with its generation.
  */
 export class ControllerMonitor {

@@ -22,6 +22,7 @@ export interface DesiredSource {
   close(): void;
 }
 
+/** The objects that a source supplies at one moment, with their problems. */
 export interface DesiredView {
   readonly resources: Resources;
   /** The same objects by key. @default the keys are found by comparing the lists with the last ones */

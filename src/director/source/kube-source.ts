@@ -70,7 +70,7 @@ export class KubeSource implements DesiredSource {
   /** The view that `onChange` was last called for. */
   #lastPublished: DesiredView;
   #readAt: string | undefined;
-  #lists = 0;
+  #listCount = 0;
   #isStale = false;
   #areFactsStale = true;
   /** The callbacks that wait for the first complete view. */
@@ -160,7 +160,7 @@ export class KubeSource implements DesiredSource {
     if (isFactKind && isUnchanged) return;
     if (change.kind === 'listed') {
       this.#readAt = formatTime(this.#options.clock.wallMs());
-      this.#lists++;
+      this.#listCount++;
     }
     this.#areFactsStale ||= isFactKind;
     if (!isUnchanged && change.kind !== 'listed') this.#objects.note(kind, change.key);
@@ -203,16 +203,16 @@ export class KubeSource implements DesiredSource {
     const { kinds, clock, description } = this.#options;
     const { virtualServices, realServers, realServerSlices, addressPools } = kinds;
     const watched = [virtualServices, realServers, realServerSlices, addressPools] as const;
-    const isLive = watched.every(isSynced);
+    const areStoresSynced = watched.every(isSynced);
     if (this.#areFactsStale) this.#computeFacts();
-    if (isLive) this.#objects.update();
+    if (areStoresSynced) this.#objects.update();
     const health = this.#kindHealths();
     const isComplete = health.every(isRead);
     return {
-      resources: this.#listResources(isLive),
+      resources: this.#listResources(areStoresSynced),
       objects: this.#objects.current,
       problems: describeClusterProblems([...watched, kinds.bgpPeers]),
-      status: { description, isComplete, readAt: this.#readAt, listNumber: this.#lists },
+      status: { description, isComplete, readAt: this.#readAt, listNumber: this.#listCount },
       condition: this.#conditionWithController(
         conditionOfCluster({
           kinds: health,
@@ -225,7 +225,7 @@ export class KubeSource implements DesiredSource {
       heldRemovals: watched.reduce((sum, { store }) => sum + store.heldRemovals.size, 0),
       cluster: {
         facts: this.#facts,
-        versions: isLive
+        versions: areStoresSynced
           ? {
               virtualServices: virtualServices.store.observedVersion,
               realServers: realServers.store.observedVersion,
@@ -251,17 +251,17 @@ export class KubeSource implements DesiredSource {
   }
 
   /** The result and its lists keep their identity while their contents are unchanged. */
-  #listResources(isLive: boolean): Resources {
+  #listResources(areStoresSynced: boolean): Resources {
     const {
       kinds,
       lastGood: { resources },
     } = this.#options;
-    const list = <Item>(kind: WatchedKind<Item>, known: readonly Item[] = []): readonly Item[] =>
-      isLive && isSynced(kind) ? [...kind.store.values()] : known;
+    const list = <Item>(kind: WatchedKind<Item>, lastGoodItems: readonly Item[] = []): readonly Item[] =>
+      areStoresSynced && isSynced(kind) ? [...kind.store.values()] : lastGoodItems;
     return this.#caches.memo(listResources, this.#objects.current, {
       addressPools: this.#caches.keep(lastPools, list(kinds.addressPools, resources.addressPools)),
       bgpPeers: this.#caches.keep(lastBgpPeers, list(kinds.bgpPeers, resources.bgpPeers)),
-      namespaceLabels: isLive ? this.#labels : resources.namespaceLabels,
+      namespaceLabels: areStoresSynced ? this.#labels : resources.namespaceLabels,
     });
   }
 
@@ -269,23 +269,23 @@ export class KubeSource implements DesiredSource {
   #computeFacts(): void {
     this.#areFactsStale = false;
     const { nodes, serviceCidrs, apiServerSlices, namespaces } = this.#options.kinds;
-    const known = this.#options.lastGood.cluster ?? noFacts;
-    const read = computeClusterFacts({
+    const lastGoodFacts = this.#options.lastGood.cluster ?? noFacts;
+    const currentFacts = computeClusterFacts({
       nodes: nodes.store.values(),
       serviceCidrs: serviceCidrs.store.values(),
       apiServerSlices: apiServerSlices.store.values(),
       apiServerAddresses: this.#serverAddresses,
     });
     const facts: ClusterFacts = {
-      nodeAddresses: isSynced(nodes) ? read.nodeAddresses : known.nodeAddresses,
-      directorAddresses: isSynced(nodes) ? read.directorAddresses : known.directorAddresses,
-      peers: isSynced(nodes) ? read.peers : known.peers,
-      nodes: isSynced(nodes) ? read.nodes : known.nodes,
-      podCidrs: isSynced(nodes) ? read.podCidrs : known.podCidrs,
-      serviceCidrs: isSynced(serviceCidrs) ? read.serviceCidrs : known.serviceCidrs,
+      nodeAddresses: isSynced(nodes) ? currentFacts.nodeAddresses : lastGoodFacts.nodeAddresses,
+      directorAddresses: isSynced(nodes) ? currentFacts.directorAddresses : lastGoodFacts.directorAddresses,
+      peers: isSynced(nodes) ? currentFacts.peers : lastGoodFacts.peers,
+      nodes: isSynced(nodes) ? currentFacts.nodes : lastGoodFacts.nodes,
+      podCidrs: isSynced(nodes) ? currentFacts.podCidrs : lastGoodFacts.podCidrs,
+      serviceCidrs: isSynced(serviceCidrs) ? currentFacts.serviceCidrs : lastGoodFacts.serviceCidrs,
       apiServerAddresses: isSynced(apiServerSlices)
-        ? read.apiServerAddresses
-        : [...new Set([...known.apiServerAddresses, ...read.apiServerAddresses])],
+        ? currentFacts.apiServerAddresses
+        : [...new Set([...lastGoodFacts.apiServerAddresses, ...currentFacts.apiServerAddresses])],
     };
     if (!isEqualJson(facts, this.#facts)) this.#facts = facts;
     if (!isSynced(namespaces)) return;
@@ -323,8 +323,8 @@ function isSynced({ store }: Pick<WatchedKind<unknown>, 'store'>): boolean {
 
 function isSameView(a: DesiredView, b: DesiredView): boolean {
   // The objects are too many to compare, and keep their identity while they are unchanged.
-  const rest = ({ resources: _lists, objects: _maps, ...small }: DesiredView) => small;
-  return a.resources === b.resources && isEqualJson(rest(a), rest(b));
+  const withoutObjects = ({ resources: _lists, objects: _maps, ...small }: DesiredView) => small;
+  return a.resources === b.resources && isEqualJson(withoutObjects(a), withoutObjects(b));
 }
 
 /** Reports objects that cannot be read, and removals that wait for a second list. */
@@ -342,15 +342,15 @@ function describeClusterProblems(
       const kept = store.get(key) === undefined ? '' : ' Until then the previous version stays in effect.';
       return { where: object, object, severity: 'error', reason: 'Malformed', message: `${message}.${kept}` };
     });
-    const absent = store.heldRemovals.size;
-    if (absent === 0) return malformed;
-    const held: ProblemStatus = {
+    const absentCount = store.heldRemovals.size;
+    if (absentCount === 0) return malformed;
+    const heldProblem: ProblemStatus = {
       where: type.plural,
       object: undefined,
       severity: 'warning',
       reason: 'RemovalHeld',
-      message: `The last list lacks ${absent} of ${store.size} objects; they stay until a second list agrees.`,
+      message: `The last list lacks ${absentCount} of ${store.size} objects; they stay until a second list agrees.`,
     };
-    return [...malformed, held];
+    return [...malformed, heldProblem];
   });
 }

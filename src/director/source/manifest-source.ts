@@ -42,6 +42,7 @@ export interface ManifestSourceOptions {
 
 /** Provides the objects in a folder of manifests, and reports their problems in the status and the log. */
 export class ManifestSource implements DesiredSource {
+  // The maintenance that a command has requested of this director. It stands in for the Director object of a cluster.
   ownDirector: OwnDirector | undefined;
   readonly #options: ManifestSourceOptions;
   readonly #source: FolderSource;
@@ -103,8 +104,8 @@ export class ManifestSource implements DesiredSource {
 
   /** Replaces the warnings about the manifests of other directors. */
   setPeerProblems(problems: readonly ProblemStatus[]): void {
-    const own = this.#view.problems.filter((problem) => !this.#peerProblems.includes(problem));
-    this.#view = { ...this.#view, problems: [...own, ...problems] };
+    const ownProblems = this.#view.problems.filter((problem) => !this.#peerProblems.includes(problem));
+    this.#view = { ...this.#view, problems: [...ownProblems, ...problems] };
     this.#peerProblems = problems;
     for (const { message, reason } of problems) this.#options.logger.warn(message, { reason });
   }
@@ -130,18 +131,19 @@ export class ManifestSource implements DesiredSource {
     this.#state = state;
     const problems = error === undefined ? listProblems(state, this.#options) : [folderProblem(path, error)];
     const errors = problems.filter(({ severity }) => severity === 'error');
-    const held = heldRemovals === 0 ? [] : [heldProblem(path, heldRemovals, objects.size)];
+    // When many objects vanish at once, their removal is held back until a second reading confirms it.
+    const heldProblems = heldRemovals === 0 ? [] : [describeHeldRemovals(path, heldRemovals, objects.size)];
     this.#view = {
       ...this.#view,
       resources: this.#withDrains(),
-      problems: [...problems, ...held, ...this.#peerProblems],
+      problems: [...problems, ...heldProblems, ...this.#peerProblems],
       status: {
         ...this.#view.status,
         isComplete,
         readAt: formatTime(this.#options.clock.wallMs()),
         listNumber: (this.#view.status.listNumber ?? 0) + 1,
       },
-      condition: conditionOfReading([...held, ...errors], isComplete, state.omitted.error),
+      condition: conditionOfReading([...heldProblems, ...errors], isComplete, state.omitted.error),
       isComplete,
       heldRemovals,
     };
@@ -199,8 +201,9 @@ function conditionOfReading(
       'Objects with a problem keep their last good version.';
     return { type, status: 'False', reason: 'Problems', message };
   }
-  const [held] = problems;
-  if (held !== undefined) return { type, status: 'False', reason: held.reason, message: held.message };
+  const [firstProblem] = problems;
+  if (firstProblem !== undefined)
+    return { type, status: 'False', reason: firstProblem.reason, message: firstProblem.message };
   return { type, status: 'True', reason: 'Read', message: 'All manifests were read.' };
 }
 
@@ -215,10 +218,10 @@ function listProblems(
   { path, configuration }: ManifestSourceOptions,
 ): readonly ProblemStatus[] {
   const { error, warning } = state.omitted;
-  const unused = state.configurations.filter(({ value }) => !isEqualJson(value, configuration));
+  const unusedConfigurations = state.configurations.filter(({ value }) => !isEqualJson(value, configuration));
   const findings: readonly FolderProblem[] = [
     ...[...state.problems, ...state.notices].map(describeProblem),
-    ...unused.map(({ position }) => ({
+    ...unusedConfigurations.map(({ position }) => ({
       where: formatPosition(position),
       object: undefined,
       severity: 'warning' as const,
@@ -246,7 +249,7 @@ export function describeProblem(problem: ManifestProblem): FolderProblem {
   };
 }
 
-function heldProblem(path: string, missing: number, known: number): ProblemStatus {
+function describeHeldRemovals(path: string, missing: number, known: number): ProblemStatus {
   return {
     where: path,
     object: undefined,

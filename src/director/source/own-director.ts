@@ -44,13 +44,13 @@ export function watchOwnDirector(options: WatchOwnDirectorOptions): WatchedKind<
     fieldSelector: `metadata.name=${nodeName}`,
     parse: (object) => {
       const { metadata, status } = object;
-      const known = kind.store.get(nodeName)?.spec;
-      const spec = readSpec(object, known, logUnreadable);
+      const lastSpec = kind.store.get(nodeName)?.spec;
+      const spec = readSpec(object, lastSpec, logUnreadable);
       return {
         metadata,
         status,
         conditions: readDirectorStatus({ status: fieldsOf(status) }).conditions,
-        spec: isEqualJson(known, spec) && known !== undefined ? known : spec,
+        spec: isEqualJson(lastSpec, spec) && lastSpec !== undefined ? lastSpec : spec,
       };
     },
     logger,
@@ -68,7 +68,7 @@ const parse = parserOf('Director');
  */
 function readSpec(
   object: KubeObject,
-  known: OwnDirector | undefined,
+  lastSpec: OwnDirector | undefined,
   logUnreadable: (generation: unknown, error: unknown) => void,
 ): OwnDirector | undefined {
   const { generation } = object.metadata;
@@ -77,6 +77,6 @@ function readSpec(
     return { generation: typeof generation === 'number' ? generation : undefined, maintenance };
   } catch (error) {
     logUnreadable(generation, error);
-    return known;
+    return lastSpec;
   }
 }

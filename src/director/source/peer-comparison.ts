@@ -1,17 +1,17 @@
 import type { IpAddress } from '#base';
 
 /**
- * A difference is reported after this many rounds of messages (beats), because users copy their files to one director
- * after the other.
+ * A difference is reported after this many rounds of messages, because users copy their files to one director after the
+ * other.
  */
-const differingBeats = 3;
+const minDifferingRounds = 3;
 
 /**
  * Compares this director's digest of its manifests or settings with those of the others, and reports the differences
  * that persist.
  */
 export class PeerComparison {
-  #differing = new Map<IpAddress, number>();
+  #differingRounds = new Map<IpAddress, number>();
 
   /**
    * Call it once for each round of messages between the directors.
@@ -23,9 +23,9 @@ export class PeerComparison {
   ): readonly { readonly peer: IpAddress; readonly names: readonly string[] }[] {
     const found = [...digests].flatMap(([peer, bytes]) => {
       const names = findDifferences(bytes);
-      return names === undefined ? [] : { peer, names, beats: (this.#differing.get(peer) ?? 0) + 1 };
+      return names === undefined ? [] : { peer, names, rounds: (this.#differingRounds.get(peer) ?? 0) + 1 };
     });
-    this.#differing = new Map(found.map(({ peer, beats }) => [peer, beats]));
-    return found.filter(({ beats }) => beats >= differingBeats);
+    this.#differingRounds = new Map(found.map(({ peer, rounds }) => [peer, rounds]));
+    return found.filter(({ rounds }) => rounds >= minDifferingRounds);
   }
 }

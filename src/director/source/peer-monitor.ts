@@ -12,6 +12,7 @@ import {
 } from './settings-digest.ts';
 
 export interface PeerMonitorOptions {
+  /** The messages between directors. `heard` returns the last message of a kind from each peer. */
   readonly peers: Pick<Peers, 'heard' | 'send'>;
   readonly version: string;
   readonly timers: Timers;
@@ -28,7 +29,7 @@ const maxNamedObjects = 5;
 
 /**
  * Warns when another director has other manifests or settings, because a failover would then change what clients get.
- * Directors send each other digests of both.
+ * Directors send each other digests of both, every `beatMs`.
  */
 export class PeerMonitor {
   readonly #options: PeerMonitorOptions;
@@ -58,7 +59,10 @@ export class PeerMonitor {
     });
   }
 
-  /** Sends the settings and the ability to take over. Call it when that changes. @returns the datagram */
+  /**
+   * Sends the settings and the ability to take over. Call it when that changes.
+   * @returns the datagram
+   */
   announce(): Buffer {
     const { peers, settings } = this.#options;
     const bytes = encodeSettings(settings, this.#options.canTakeOver());

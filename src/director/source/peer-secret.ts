@@ -40,6 +40,7 @@ export class PeerSecret {
     this.#options = options;
     this.#folder = join(options.stateDirectory, peersFolder);
     const copy = readText(join(this.#folder, keyEntry)) ?? '';
+    // The first line of the copy names the `origin` of the keys, which is the uid of their Secret.
     this.#reading = { keys: parseKeys(copy, keyEntry).keys, origin: /^# (\S+)/.exec(copy)?.[1] };
   }
 
@@ -98,13 +99,13 @@ export class PeerSecret {
     return { text, uid };
   }
 
-  #accept(keys: readonly string[], origin: string | undefined): void {
+  #accept(keys: readonly string[], secretUid: string | undefined): void {
     const before = this.#reading;
-    this.#reading = { keys, origin };
-    if (this.#isClosed || (before.origin === origin && before.keys?.join() === keys.join())) return;
+    this.#reading = { keys, origin: secretUid };
+    if (this.#isClosed || (before.origin === secretUid && before.keys?.join() === keys.join())) return;
     const key = before.keys?.length === 1 ? before.keys.find((oldKey) => !keys.includes(oldKey)) : undefined;
     const untilMs = this.#options.connection.clock.monotonicMs() + overlapMs;
     this.#replaced = key === undefined ? undefined : { key, untilMs };
-    saveFile(join(this.#folder, keyEntry), [`# ${origin}`, ...keys, ''].join('\n'));
+    saveFile(join(this.#folder, keyEntry), [`# ${secretUid}`, ...keys, ''].join('\n'));
   }
 }

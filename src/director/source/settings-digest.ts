@@ -43,13 +43,13 @@ function hash(values: readonly unknown[]): Buffer {
 }
 
 /** @returns the fields that differ, or undefined if no difference is known */
-export function findSettingDifferences(own: Buffer, other: Buffer): readonly string[] | undefined {
-  if (!isKnownFormat(other)) return undefined;
+export function findSettingDifferences(ownDigest: Buffer, peerDigest: Buffer): readonly string[] | undefined {
+  if (!isKnownFormat(peerDigest)) return undefined;
   const hashOf = (bytes: Buffer, index: number): number => {
     const start = headerBytes + hashBytes * index;
     return start + hashBytes <= bytes.length ? bytes.readInt32BE(start) : hash([]).readInt32BE();
   };
-  const fields = sharedFields.filter((_, index) => hashOf(own, index) !== hashOf(other, index));
+  const fields = sharedFields.filter((_, index) => hashOf(ownDigest, index) !== hashOf(peerDigest, index));
   return fields.length === 0 ? undefined : fields;
 }
 

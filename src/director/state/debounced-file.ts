@@ -16,7 +16,7 @@ export interface DebouncedFileOptions<State> {
   readonly isRemovedOnFailure?: boolean;
   readonly logger: Pick<Logger, 'warn'>;
   /** Logged when a write fails. */
-  readonly failure: string;
+  readonly failureMessage: string;
 }
 
 /** A file with debounced writes. Only the next process reads it, so kernel changes never wait for it. */
@@ -60,7 +60,7 @@ export class DebouncedFile<State> {
 
   /** Writes asynchronously, because a disk may need long for a few megabytes, and changes must not wait. */
   async #save(state: State): Promise<boolean> {
-    const { path, logger, failure, isRemovedOnFailure = false } = this.#options;
+    const { path, logger, failureMessage, isRemovedOnFailure = false } = this.#options;
     try {
       await writeFileAtomicallyAsync(path, this.#formatAndMeasure(state));
       this.#isFailing = false;
@@ -68,7 +68,7 @@ export class DebouncedFile<State> {
     } catch (error) {
       recordWriteResult(path, error);
       // This is logged once, because the write is repeated and the disk may be full.
-      if (!this.#isFailing) logger.warn(failure, { error });
+      if (!this.#isFailing) logger.warn(failureMessage, { error });
       this.#isFailing = true;
       // Deleting works on a full disk. On a read-only one it fails like the write, which was logged.
       if (isRemovedOnFailure) await rm(path).catch(() => {});

@@ -10,6 +10,7 @@ type StoredFacts = Omit<ClusterFacts, LaterFacts | Networks> & {
   readonly [Name in LaterFacts]: ClusterFacts[Name] | undefined;
 } & Readonly<Record<Networks, readonly string[]>>;
 
+/** The content of `last-good.json`: the last accepted version of every object, and the facts of the cluster. */
 export interface StoredLastGood {
   readonly objects: readonly {
     readonly file: string;

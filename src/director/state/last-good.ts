@@ -53,21 +53,25 @@ export class LastGoodStore {
   readonly #loadOptions: LoadOptions;
   readonly #file: DebouncedFile<LastGoodState>;
   /** The cached content of the file, which startup needs several times before it saves a new one. */
-  #body: StoredLastGood | undefined;
+  #content: StoredLastGood | undefined;
   readonly #texts = new WeakMap<Resource, { readonly file: string; readonly text: string }>();
 
   /**
    * @param options `keepAside` renames an unreadable file to `NAME.unreadable`. A command that only reads passes false.
    */
-  constructor(stateDirectory: string, logger: Pick<Logger, 'warn'>, { keepAside } = { keepAside: true }) {
-    this.#loadOptions = { logger, keepAside };
+  constructor(
+    stateDirectory: string,
+    logger: Pick<Logger, 'warn'>,
+    { renamesUnreadable } = { renamesUnreadable: true },
+  ) {
+    this.#loadOptions = { logger, keepAside: renamesUnreadable };
     this.#path = join(stateDirectory, lastGoodFile);
     this.#file = new DebouncedFile({
       path: this.#path,
       isSame: isSameState,
       format: (state) => this.#format(state),
       logger,
-      failure: 'the last good state was not saved',
+      failureMessage: 'the last good state was not saved',
     });
   }
 
@@ -91,7 +95,10 @@ export class LastGoodStore {
     };
   }
 
-  /** Returns the saved manifest objects, keyed by the digest of their documents. */
+  /**
+   * Returns the saved manifest objects, keyed by the digest of their YAML documents, so that unchanged documents need
+   * not be parsed again.
+   */
   listDocuments(): KnownDocuments {
     return new Map(
       this.#read().objects.flatMap(({ digest, resource }) =>
@@ -107,12 +114,14 @@ export class LastGoodStore {
   }
 
   #read(): StoredLastGood {
-    return (this.#body ??= loadStoredFile(this.#path, lastGoodFormat, this.#loadOptions) ?? { objects: [] });
+    return (this.#content ??= loadStoredFile(this.#path, lastGoodFormat, this.#loadOptions) ?? {
+      objects: [],
+    });
   }
 
   /** Saves the state soon, unless it is the last saved one. */
   saveSoon(state: LastGoodState): void {
-    this.#body = undefined;
+    this.#content = undefined;
     this.#file.saveSoon(state);
   }
 
@@ -150,8 +159,9 @@ export class LastGoodStore {
     // Slices are most of the file, so their text is not cached. They contain no CIDRs to convert, which makes
     // formatting them cheap.
     if (resource.kind === 'RealServerSlice') return JSON.stringify({ file, resource });
-    const known = this.#texts.get(resource);
-    if (known?.file === file) return known.text;
+    const cached = this.#texts.get(resource);
+    if (cached?.file === file) return cached.text;
+    // An object from a manifest is saved as it was written, together with the digest of its document.
     const source = takeSource(resource);
     const text =
       source === undefined

@@ -5,7 +5,10 @@ import type { Maintenance } from './maintenance.ts';
 
 export interface LedgerCacheOptions {
   readonly store: LedgerStore;
-  /** Called after each write. @param error the file system's error, or undefined on success */
+  /**
+   * Called after each write.
+   * @param error the file system's error, or undefined on success
+   */
   readonly onWrite: (error: unknown) => void;
 }
 
@@ -53,8 +56,8 @@ export class LedgerCache {
       if (change.type === 'setPacketRules') hasPacketRules = true;
     }
     for (const [path, value] of writtenSysctls) sysctlsBefore[path] ??= value;
-    const isKnown = plan.ownedServices === this.#plannedServices;
-    const services = isKnown ? before.services : keepIfEqual(before.services, plan.ownedServices);
+    const hasSameServices = plan.ownedServices === this.#plannedServices;
+    const services = hasSameServices ? before.services : keepIfEqual(before.services, plan.ownedServices);
     this.#plannedServices = plan.ownedServices;
     this.#current = keepLedgerIfEqual(before, {
       services,

@@ -99,8 +99,8 @@ export function ledgerFormat(findNamedPool: NamedPoolFinder = () => undefined): 
       if (checksum !== checksumOf(JSON.stringify(body)))
         throw new LvsError('LVS_LEDGER_INVALID', 'it does not match its checksum');
       const { allocations } = body;
-      const isFirstShape = isRecord(allocations) && 'portOwners' in allocations;
-      return isFirstShape ? { ...body, allocations: migrateAllocations(allocations, findNamedPool) } : body;
+      const isFirstLayout = isRecord(allocations) && 'portOwners' in allocations;
+      return isFirstLayout ? { ...body, allocations: migrateAllocations(allocations, findNamedPool) } : body;
     },
     schema,
     fallback:

@@ -1,9 +1,12 @@
 import { checkSchema, stored } from '#runtime';
 
-/** The AddressPool that an entry of `spec.addresses` names. @param owner `namespace/name` of the VirtualService */
+/**
+ * Returns the AddressPool that an entry of `spec.addresses` names.
+ * @param owner `namespace/name` of the VirtualService
+ */
 export type NamedPoolFinder = (owner: string, index: number) => string | undefined;
 
-const firstShape = stored.object({
+const firstReleaseSchema = stored.object({
   /** Addresses from pools, by `namespace/name#index` of the entry in `spec.addresses`. */
   addresses: stored.map(stored.ip),
   /** `namespace/name` by `TCP 192.0.2.1:80` or `UDP [2001:db8::1]:5000-5010`. */
@@ -11,6 +14,7 @@ const firstShape = stored.object({
   marks: stored.anything,
 });
 
+/** A VirtualService that uses an address, with the ports that it occupies there. */
 interface Holder {
   readonly namespace: string;
   readonly name: string;
@@ -20,12 +24,12 @@ interface Holder {
 
 /**
  * Converts the allocations of the first release into one record per address. The ledger's schema validates the result.
- * @param findNamedPool supplies the pools, which the first shape lacks. Without its pool, an address would move if that
- * pool has shrunk.
+ * @param findNamedPool supplies the pools, which the first release did not store. Without its pool, an address would
+ * move if that pool has shrunk.
  * @throws Error if the allocations are damaged
  */
 export function migrateAllocations(allocations: unknown, findNamedPool: NamedPoolFinder): unknown {
-  const { addresses, portOwners, marks } = checkSchema(firstShape, allocations);
+  const { addresses, portOwners, marks } = checkSchema(firstReleaseSchema, allocations);
   const records = new Map<string, Map<string, Holder>>();
   const holderOf = (ip: string, owner: string, pool?: string): Holder => {
     const [namespace = '', name = ''] = owner.split('/');

@@ -194,16 +194,18 @@ export function readLedgerOnly(directory: string): LedgerRead {
 
 function readLedger(
   directory: string,
-  keepAside: boolean,
+  renamesUnreadable: boolean,
 ): LedgerRead & { readonly text: string | undefined } {
   let lastGood: LastGood | undefined;
   const format = ledgerFormat((owner, index) => {
     // Warnings about last-good.json are discarded here, because the director reports them when it loads that file
     // itself.
-    lastGood ??= new LastGoodStore(directory, { warn: () => {} }, { keepAside: false }).load();
+    lastGood ??= new LastGoodStore(directory, { warn: () => {} }, { renamesUnreadable: false }).load();
     const resource = lastGood.objects.get(`VirtualService ${owner}`)?.resource;
     return resource?.kind === 'VirtualService' ? requestedAddresses(resource.spec)[index]?.pool : undefined;
   });
-  const { value, text, problem } = readStoredFile(join(directory, ledgerFile), format, { keepAside });
+  const { value, text, problem } = readStoredFile(join(directory, ledgerFile), format, {
+    keepAside: renamesUnreadable,
+  });
   return { ledger: { ...emptyLedger, ...value }, damage: problem, text };
 }

@@ -15,7 +15,10 @@ import { DebouncedFile } from './debounced-file.ts';
 
 export interface TableStoreOptions {
   readonly stateDirectory: string;
-  /** Identifies the source and configuration. Without it, nothing is saved. */
+  /**
+   * Identifies the source of the objects and the configuration. A saved table is restored only for the same origin.
+   * Without it, nothing is saved.
+   */
   readonly origin?: string | undefined;
   readonly configuration: DirectorConfiguration;
   readonly logger: Logger;
@@ -44,7 +47,7 @@ export class TableStore {
       // A stale table would restore services that have since been deleted and real servers that have since failed.
       isRemovedOnFailure: true,
       logger,
-      failure: 'the kernel table was not saved',
+      failureMessage: 'the kernel table was not saved',
     });
   }
 
@@ -59,6 +62,7 @@ export class TableStore {
       sysctls: configuration.sysctls === 'Report' ? noSysctls : sysctls,
       netfilterBackend: this.#netfilterBackend,
       sysctlRoot: configuration.sysctlRoot,
+      // Whether a VIP is probed for duplicates before it is bound.
       asksNetwork: configuration.addressCheck === 'Ask',
     });
   }

@@ -50,27 +50,28 @@ export class ConnectionSearch {
    */
   async *write(context: SearchContext, query: ConnectionQuery): AsyncGenerator<string> {
     const { name: director } = context;
-    const describe = prepareSearch(context, query);
+    const describeIfMatching = prepareSearch(context, query);
     // The matches in the order of the result: persistence entries, established connections, and the rest.
     const byPriority: Connection[][] = [[], [], []];
     let matched = 0;
     yield '{"schemaVersion":1,';
-    let known = new Set<string>();
-    const take = (entry: ConnectionTableEntry): void => {
-      const found = describe(entry);
-      if (found === undefined || known.has(identify(found))) return;
+    let firstScanMatches = new Set<string>();
+    const collect = (entry: ConnectionTableEntry): void => {
+      const found = describeIfMatching(entry);
+      if (found === undefined || firstScanMatches.has(identify(found))) return;
       matched++;
       const group = byPriority.at(['STICKY', 'ESTABLISHED'].indexOf(found.state)) ?? [];
       if (group.length < query.limit) group.push(found);
     };
     const endMs = this.#clock.monotonicMs() + 1000 * query.seconds;
-    const incompleteReason = yield* this.#scan(query.seconds, take);
+    const incompleteReason = yield* this.#scan(query.seconds, collect);
     // The table is scanned a second time, because Linux 6.1 resumes each page by position, and so skips an entry for
     // each earlier one that has expired meanwhile.
     if (incompleteReason === undefined && matched <= query.limit) {
-      known = new Set(byPriority.flat().map(identify));
-      yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, take);
+      firstScanMatches = new Set(byPriority.flat().map(identify));
+      yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, collect);
     }
+    // A gap tells the user what the result lacks, and why.
     const gap = (text: string): Gap => ({
       subject: 'connections',
       director,
@@ -87,10 +88,13 @@ export class ConnectionSearch {
     yield JSON.stringify({ connections: byPriority.flat().slice(0, query.limit), matched, gaps }).slice(1);
   }
 
-  /** @returns why it has not seen the whole table */
+  /**
+   * Passes each entry of the table to `collect`, and yields spaces meanwhile.
+   * @returns why it has not seen the whole table
+   */
   async *#scan(
     seconds: number,
-    take: (entry: ConnectionTableEntry) => void,
+    collect: (entry: ConnectionTableEntry) => void,
   ): AsyncGenerator<string, string | undefined> {
     const endMs = this.#clock.monotonicMs() + 1000 * seconds;
     while (this.#isBusy) {
@@ -98,16 +102,16 @@ export class ConnectionSearch {
       yield await sleep(waitMs, ' ');
     }
     this.#isBusy = true;
-    let [count, blankMs] = [0, 0];
+    let [count, nextSpaceAtMs] = [0, 0];
     try {
       for await (const entries of this.#open()) {
         const nowMs = this.#clock.monotonicMs();
         if (nowMs > endMs)
           return `has searched only ${formatNumber(count)} entries of its table in ${seconds} s. Raise --seconds.`;
         count += entries.length;
-        for (const entry of entries) take(entry);
-        if (nowMs < blankMs) continue;
-        blankMs = nowMs + waitMs;
+        for (const entry of entries) collect(entry);
+        if (nowMs < nextSpaceAtMs) continue;
+        nextSpaceAtMs = nowMs + waitMs;
         yield ' ';
       }
       return undefined;
@@ -131,6 +135,7 @@ function prepareSearch(
   const index = new ServiceIndex(context.reconcile.desired);
   const clients = query.client === undefined ? undefined : parseCidr(query.client);
   return ({ protocol, mark = 0, client, clientPort, vip, port, rip, serverPort, state, expiresSeconds }) => {
+    // A persistence entry, which keeps a sticky client on its server, has no client port.
     const isSticky = clientPort === 0;
     if (isSticky && port === invalidatedPort && serverPort === invalidatedPort) return undefined;
     const isOfClient = clients === undefined || isInCidr(client, clients);

@@ -64,7 +64,7 @@ export function describeServers(
       object: desired?.owner,
       forwarding: (inKernel ?? desired)?.config.forwarding,
       ...(explainNoClients(address, { weight, desired, drain, failure, service }, facts) ??
-        (inKernel && isFull(inKernel, reconcile.evidence?.full.includes(entry) === true)
+        (inKernel && isFull(inKernel, reconcile.evidence?.fullServers.includes(entry) === true)
           ? fullExplanation
           : undefined) ??
         explainFault(faults.find((fault) => fault.realServer === address)) ??
@@ -145,13 +145,13 @@ function explainDrained(
   { key, owner, isSorry, drainDeadlineMs }: DesiredRealServer,
   { drained }: ServerFacts,
 ): Explanation {
-  const because = (message: string): Explanation => ({ ...explainDrain('Drained'), message });
+  const explainWith = (message: string): Explanation => ({ ...explainDrain('Drained'), message });
   const spec = drained.get(formatObjectRef(owner));
-  if (spec?.state === 'Drained') return because('its RealServer has "state: Drained"');
+  if (spec?.state === 'Drained') return explainWith('its RealServer has "state: Drained"');
   if (spec !== undefined && drainsAddress(spec, key.rip))
-    return because('"drain server" or drainedAddresses names it');
-  if (isSorry) return because('a sorry server that is no longer needed');
-  return because(
+    return explainWith('"drain server" or drainedAddresses names it');
+  if (isSorry) return explainWith('a sorry server that is no longer needed');
+  return explainWith(
     drainDeadlineMs === undefined
       ? 'its endpoint is not ready, or its node is drained'
       : 'its pod is terminating',
@@ -195,6 +195,7 @@ function explainWeight(
   if (load !== undefined) return { state: 'Serving', ...load };
   if (desired.config.weight === desired.configuredWeight) return serving('Configured');
   if (desired.hasGroupWeight) return serving('GroupShare', 'its share of the weight of its RealServer');
+  // Only a server that is a node has `members`, which is the number of pods that its weight represents.
   return desired.members === undefined
     ? serving('Scaled', 'all weights are scaled for the scheduler')
     : serving('NodeSum', 'the sum of the pods on the node');

@@ -57,9 +57,9 @@ export function describeStatus(
   });
   const listed = new Set(services.map(({ object }) => objectKey(object)));
   // A status file may list only some VirtualServices.
-  const isWhole = services.length >= status.counts.virtualServices;
-  const deleted = [...drains].flatMap(([key, serviceDrains]) =>
-    key === undefined || listed.has(key) || !isWhole ? [] : describeDeleted(key, serviceDrains, name),
+  const isListComplete = services.length >= status.counts.virtualServices;
+  const deletedServices = [...drains].flatMap(([key, serviceDrains]) =>
+    key === undefined || listed.has(key) || !isListComplete ? [] : describeDeleted(key, serviceDrains, name),
   );
   const statusProblems = status.problems.map(
     ({ where, object, virtualService, severity, reason, message }): ReportedProblem => ({
@@ -85,7 +85,7 @@ export function describeStatus(
   return {
     director: describeDirector(status, name),
     ...(peers && { peers }),
-    services: [...services, ...deleted],
+    services: [...services, ...deletedServices],
     problems: problems.map((problem) => ({ ...problem, directors: [name] })),
   };
 }
@@ -252,7 +252,7 @@ function describeService(
   };
   const rows = listFailingOrDraining(failing, drains, director);
   const draining = rows.filter(({ state }) => state === 'Draining');
-  const removed = draining.filter((row) => row.reason !== 'Drained').length;
+  const removedCount = draining.filter((row) => row.reason !== 'Drained').length;
   return {
     object,
     ...explained,
@@ -262,7 +262,7 @@ function describeService(
     scheduler,
     conditions: [],
     counts: {
-      total: realServers.serving + realServers.quiesced + realServers.failing + removed,
+      total: realServers.serving + realServers.quiesced + realServers.failing + removedCount,
       serving: realServers.serving,
       failing: realServers.failing,
       draining: draining.length,
@@ -331,11 +331,12 @@ function listFailingOrDraining(
 
 /**
  * Lists the problems of one service.
- * @param known the messages of the problems that are already listed, so that the service's state does not repeat one
+ * @param listedMessages the messages of the problems that are already listed, so that the service's state does not
+ * repeat one
  */
 function listServiceProblems(
   { object: service, state, reason, message, realServers = [] }: ServiceOverview,
-  known: ReadonlySet<string>,
+  listedMessages: ReadonlySet<string>,
 ): readonly ReportedProblem[] {
   const failing = Map.groupBy(
     realServers.filter((row) => row.state === 'Failing'),
@@ -343,7 +344,7 @@ function listServiceProblems(
   );
   const causes = [...failing.values()].flatMap((rows) => describeFailing(rows, service));
   const isReported =
-    known.has(message) || reason === 'Maintenance' || (reason === 'Degraded' && causes.length > 0);
+    listedMessages.has(message) || reason === 'Maintenance' || (reason === 'Degraded' && causes.length > 0);
   if (state === 'Ready' || isReported) return causes;
   const severity = state === 'NotReady' ? 'error' : 'warning';
   return [{ severity, object: service, service, reason, message }, ...causes];

@@ -14,7 +14,10 @@ export interface StatsSources extends Pick<StatsInput, 'name'> {
   readonly weights: { readonly explain: StatsInput['explainWeights'] } | undefined;
 }
 
-/** Yields the JSON text of `DirectorStats` in parts. @returns undefined before the first reconcile */
+/**
+ * Yields the JSON text of `DirectorStats` in parts.
+ * @returns undefined before the first reconcile
+ */
 export function startStats(
   { name, clock, statusReporter, host, health, weights }: StatsSources,
   query: StatsQuery,

@@ -47,11 +47,12 @@ export async function* writeStats(input: StatsInput, { detail, focus }: StatsQue
   let comma = '';
   yield `{"schemaVersion":1,"readAt":"${formatTime(clock.wallMs())}","services":[`;
   for (const service of services) {
+    // The VirtualServices in `focus` get their real servers, whatever the level of detail.
     const isFocus = focus.includes(objectKey(service.object));
     if (!isFocus && !includesAllServices) continue;
-    const live = reader.read(service, isFocus || detail === 'RealServers');
-    traffic = sumTraffic([traffic, live.traffic]);
-    yield comma + JSON.stringify(live);
+    const liveService = reader.read(service, isFocus || detail === 'RealServers');
+    traffic = sumTraffic([traffic, liveService.traffic]);
+    yield comma + JSON.stringify(liveService);
     comma = ',';
     await eventLoop.yieldWhenDue();
   }
@@ -147,7 +148,7 @@ class ServiceReader {
       return [{ rows, traffic: describeTraffic(connections, this.#stats.get(name)) }];
     });
     const traffic = sumTraffic(parts.map((part) => part.traffic));
-    const held = service.addresses.map(({ ip }) => ip).filter((ip) => this.heldVips.has(ip));
+    const heldAddresses = service.addresses.map(({ ip }) => ip).filter((ip) => this.heldVips.has(ip));
     return {
       ...service,
       location: reconcile.locate(service.object, []),
@@ -157,7 +158,7 @@ class ServiceReader {
         ip,
         pool: reconcile.desired.allocations.addresses[ip]?.pool,
       })),
-      directors: service.directors.map((director) => ({ ...director, addresses: held, traffic })),
+      directors: service.directors.map((director) => ({ ...director, addresses: heldAddresses, traffic })),
       realServers: withServers ? parts.flatMap(({ rows }) => rows) : undefined,
       traffic,
     };
@@ -191,10 +192,10 @@ class ServiceReader {
     if (resource === undefined || (resource.spec.weightPolicy?.type ?? 'Static') === 'Static')
       return () => undefined;
     const { servers = [] } = this.#input.explainWeights(objectKey(resource.metadata)) ?? {};
-    const known = new Map(
+    const reasonByAddress = new Map(
       servers.map(({ address, reason, because }) => [address, { reason, message: because }]),
     );
-    return (ip) => known.get(ip) ?? { reason: 'FromLoad', message: 'weighted by load' };
+    return (ip) => reasonByAddress.get(ip) ?? { reason: 'FromLoad', message: 'weighted by load' };
   }
 }
 
@@ -203,12 +204,14 @@ class ServiceReader {
  */
 function listHeldVips({ desired, host, failover }: StatsInput['reconcile']): ReadonlySet<string> {
   const bound = new Set(host.addresses.map(({ ip }) => ip));
-  const elsewhere = new Set(failover?.groups.flatMap(({ isMaster, vips }) => (isMaster ? [] : vips)));
-  return new Set(desired.vips.map(({ vip }) => vip).filter((vip) => bound.has(vip) && !elsewhere.has(vip)));
+  const vipsOfOthers = new Set(failover?.groups.flatMap(({ isMaster, vips }) => (isMaster ? [] : vips)));
+  return new Set(
+    desired.vips.map(({ vip }) => vip).filter((vip) => bound.has(vip) && !vipsOfOthers.has(vip)),
+  );
 }
 
 function describePools({ desired }: StatsInput['reconcile']): readonly PoolOverview[] {
-  const used = Object.entries(desired.allocations.addresses)
+  const usedIps = Object.entries(desired.allocations.addresses)
     .filter(([, { holders }]) => holders.some(({ releasedAt }) => releasedAt === undefined))
     .map(([ip]) => ip as IpAddress);
   return desired.accepted.addressPools.map(({ metadata, spec }) => ({
@@ -220,6 +223,6 @@ function describePools({ desired }: StatsInput['reconcile']): readonly PoolOverv
     ...(spec.intercept && { interceptedNetworks: spec.intercept.networks.map(formatCidr) }),
     isDefault: spec.default,
     size: countPoolAddresses(spec).toString(),
-    allocated: used.filter((ip) => spec.addresses.some((range) => isInIpRange(ip, range))).length,
+    allocated: usedIps.filter((ip) => spec.addresses.some((range) => isInIpRange(ip, range))).length,
   }));
 }

@@ -19,10 +19,18 @@ type ConditionRule = (
   rejectionsAffectReady: boolean,
 ) => ConditionState | undefined;
 
-const yes = (reason: Reason, message: string): ConditionState => ({ status: 'True', reason, message });
-const no = (reason: Reason, message: string): ConditionState => ({ status: 'False', reason, message });
+const trueCondition = (reason: Reason, message: string): ConditionState => ({
+  status: 'True',
+  reason,
+  message,
+});
+const falseCondition = (reason: Reason, message: string): ConditionState => ({
+  status: 'False',
+  reason,
+  message,
+});
 
-const deprecated = 'Deprecated: use the condition ConflictingWriter.';
+const deprecationNotice = 'Deprecated: use the condition ConflictingWriter.';
 
 /** How each condition follows from a reconcile. `LedgerWritten` follows from the writes of that file instead. */
 export const conditionRules: Readonly<
@@ -33,52 +41,55 @@ export const conditionRules: Readonly<
     condition.type === 'ApiServerReachable' ? condition : undefined,
   SysctlsApplied: (reconcile) =>
     failureOf(reconcile, 'setSysctl') ??
-    yes('Applied', 'The kernel settings have the values that the services need.'),
+    trueCondition('Applied', 'The kernel settings have the values that the services need.'),
   PacketRulesApplied: (reconcile) => failureOf(reconcile, 'setPacketRules') ?? describeFirewalls(reconcile),
   AddressesBound: (reconcile) =>
     failureOf(reconcile, 'bindVip') ??
     failureOf(reconcile, 'releaseVip') ??
     (reconcile.announcementProblem === undefined
-      ? yes('Applied', 'The virtual addresses are on their interfaces.')
-      : no('NotAnnounced', formatErrorForUser(reconcile.announcementProblem))),
+      ? trueCondition('Applied', 'The virtual addresses are on their interfaces.')
+      : falseCondition('NotAnnounced', formatErrorForUser(reconcile.announcementProblem))),
   Owner: (reconcile) => reconcile.failover && describeOwner(reconcile.failover, reconcile),
   BGPEstablished: ({ bgp }) => bgp && describeBgp(bgp),
   Programmed: (reconcile) =>
     failureOf(reconcile, 'ipvs') ??
-    yes('TableEqualsGoal', 'The kernel has all services and real servers as configured.'),
+    trueCondition('TableEqualsGoal', 'The kernel has all services and real servers as configured.'),
   ConflictingWriter: ({ conflictingWriter }) =>
     conflictingWriter === undefined
-      ? no('None', "No other program modifies this director's entries.")
-      : yes('EntriesRewritten', conflictingWriter),
+      ? falseCondition('None', "No other program modifies this director's entries.")
+      : trueCondition('EntriesRewritten', conflictingWriter),
   // A deprecated alias of `ConflictingWriter`.
   ForeignHands: ({ conflictingWriter }) =>
     conflictingWriter === undefined
-      ? no('Alone', deprecated)
-      : yes('TableContested', `${conflictingWriter} ${deprecated}`),
+      ? falseCondition('Alone', deprecationNotice)
+      : trueCondition('TableContested', `${conflictingWriter} ${deprecationNotice}`),
   DirectorIsolated: ({ health: { memory } }) =>
     memory.isolation === undefined
-      ? no('Connected', 'Health checks decide which real servers get clients.')
-      : yes(memory.isolation, isolationMessages[memory.isolation]),
+      ? falseCondition('Connected', 'Health checks decide which real servers get clients.')
+      : trueCondition(memory.isolation, isolationMessages[memory.isolation]),
   ChecksRunning: ({ health }) =>
     health.isProberLate
-      ? no(
+      ? falseCondition(
           'ProbesLate',
           'Health checks run late, so their results are stale. The director restarts the prober if it hangs. ' +
             'Check whether this host has free CPU time.',
         )
-      : yes('InTime', 'Health checks run on time.'),
+      : trueCondition('InTime', 'Health checks run on time.'),
   Drained: ({ maintenance }) => {
     if (maintenance === undefined) return undefined;
-    if (!maintenance.isQuiesced) return no('Quiescing', 'Some real servers still have a weight above 0.');
+    if (!maintenance.isQuiesced)
+      return falseCondition('Quiescing', 'Some real servers still have a weight above 0.');
     return isDrained(maintenance)
-      ? yes('NoConnections', 'No connection is left.')
-      : no('ConnectionsLeft', describeConnections(maintenance));
+      ? trueCondition('NoConnections', 'No connection is left.')
+      : falseCondition('ConnectionsLeft', describeConnections(maintenance));
   },
   Ready: describeReady,
   ClientsServed: ({ evidence = noEvidence }) => describeClientsServed(evidence),
   CapacityAvailable: ({ evidence = noEvidence }) => {
     const { shortages } = evidence.capacity;
-    return shortages[0] && no(shortages[0].reason, shortages.map(({ message }) => message).join(' '));
+    return (
+      shortages[0] && falseCondition(shortages[0].reason, shortages.map(({ message }) => message).join(' '))
+    );
   },
 };
 
@@ -87,44 +98,49 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
   const hasNodeServices = maintenance && [...desired.services.values()].some(({ isOnNode }) => isOnNode);
   const except = hasNodeServices ? ", except on its node's own address" : '';
   if (maintenance !== undefined)
-    return no(
+    return falseCondition(
       'Maintenance',
       `${describeMaintenance(maintenance)} This director refuses new clients${except}. Open connections continue. ` +
         '"lvs-operator undrain director" ends it.',
     );
   const unreachableAddresses = findAddressesWithoutLink(reconcile);
-  if (unreachableAddresses.size > 0) return no(noLink, describeMissingLinks(unreachableAddresses));
+  if (unreachableAddresses.size > 0)
+    return falseCondition(noLink, describeMissingLinks(unreachableAddresses));
   // Isolation has a condition of its own.
   if (reconcile.unfit?.reason === 'NetworkUnavailable')
-    return no(reconcile.unfit.reason, reconcile.unfit.message);
+    return falseCondition(reconcile.unfit.reason, reconcile.unfit.message);
   if (failover?.problem !== undefined && !failover.isMaster)
-    return no('NoElection', formatErrorForUser(failover.problem));
+    return falseCondition('NoElection', formatErrorForUser(failover.problem));
   const hasRejected =
     rejectionsAffectReady &&
     [...view.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
   return failures.size === 0 && !hasRejected && view.isComplete
-    ? yes('Serving', 'The kernel matches the desired state.')
-    : no('Incomplete', 'Not everything is served. See the other conditions and the list of problems.');
+    ? trueCondition('Serving', 'The kernel matches the desired state.')
+    : falseCondition(
+        'Incomplete',
+        'Not everything is served. See the other conditions and the list of problems.',
+      );
 }
 
 function failureOf({ failures }: ReconcileResult, type: Change['type']): ConditionState | undefined {
   const failure = [...failures.values()].find(({ change }) => change.type === type);
-  return failure && no('Refused', formatErrorForUser(failure.error));
+  return failure && falseCondition('Refused', formatErrorForUser(failure.error));
 }
 
 function describeFirewalls({ host, evidence = noEvidence }: ReconcileResult): ConditionState {
   const { firewalls: tables, natTables = [] } = host;
   if (natTables.length > 0)
-    return yes(
+    return trueCondition(
       otherFirewall,
       `The iptables rules are in the kernel. But DNAT in nftables "${natTables.join('", "')}" can capture clients of ` +
         'the virtual addresses. Give these chains a priority above -199, and check that the kernel has the modules ' +
         'nft_nat, nft_fib_ipv4 and nft_fib_ipv6.',
     );
+  // `unreached` are the services whose clients arrive at this host, and do not get as far as IPVS.
   const { unreached, samplingProblem } = evidence;
   if (tables.length === 0 || (unreached.length === 0 && samplingProblem === undefined))
-    return yes('Applied', 'The iptables rules are in the kernel.');
-  return yes(
+    return trueCondition('Applied', 'The iptables rules are in the kernel.');
+  return trueCondition(
     otherFirewall,
     `The iptables rules are in the kernel. But nftables "${tables.join('", "')}" drop by default, which the ` +
       "director's rules cannot override. " +

@@ -19,7 +19,8 @@ export function findAddressesWithoutLink({
   host,
   failover,
 }: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>): ReadonlyMap<IpAddress, string> {
-  const hasLink = createCarrierTest(host.links);
+  const hasCarrier = createCarrierTest(host.links);
+  // `deadVrrpDevice` is the VRRP interface if it has no link. Each group is one VRRP instance with its VIPs.
   const { deadVrrpDevice, groups = [], unreachable = [] } = failover ?? {};
   return new Map([
     // Without the election, this director holds no shared VIP.
@@ -27,7 +28,7 @@ export function findAddressesWithoutLink({
       ? []
       : groups.flatMap(({ vips }) => vips.map((vip) => [vip, deadVrrpDevice] as const))),
     ...caches.memo(findDeadOnLinkVips, desired.vips, { links: host.links }),
-    ...findDeadRoutedVips({ desired, host, failover }, hasLink),
+    ...findDeadRoutedVips({ desired, host, failover }, hasCarrier),
     ...unreachable.map(({ ip, device }) => [ip, device] as const),
   ]);
 }
@@ -36,9 +37,9 @@ function findDeadOnLinkVips(
   vips: DesiredState['vips'],
   { links }: Pick<ReconcileResult['host'], 'links'>,
 ): readonly (readonly [IpAddress, string])[] {
-  const hasLink = createCarrierTest(links);
+  const hasCarrier = createCarrierTest(links);
   return vips
-    .filter(({ device, announce }) => announce && !hasLink(device))
+    .filter(({ device, announce }) => announce && !hasCarrier(device))
     .map(({ vip, device }) => [vip, device]);
 }
 
@@ -48,28 +49,28 @@ function findDeadOnLinkVips(
  */
 function findDeadRoutedVips(
   reconcile: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>,
-  hasLink: (device: string) => boolean,
+  hasCarrier: (device: string) => boolean,
 ): readonly (readonly [IpAddress, string])[] {
-  const { uplinks, worked, defaultDevices, defaultRoutes } = reconcile.host.uplinkHistory;
+  const { uplinks, uplinksThatWorked, defaultDevices, defaultRoutes } = reconcile.host.uplinkHistory;
   const names = uplinks.map(({ name }) => name);
-  if ([...names, ...defaultDevices.IPv4, ...defaultDevices.IPv6].every(hasLink)) return [];
-  const routed = reconcile.desired.vips.filter(({ device }) => !isAnnouncedOn(device));
-  if (routed.length === 0) return [];
+  if ([...names, ...defaultDevices.IPv4, ...defaultDevices.IPv6].every(hasCarrier)) return [];
+  const routedVips = reconcile.desired.vips.filter(({ device }) => !isAnnouncedOn(device));
+  if (routedVips.length === 0) return [];
   const ifAllDown = (devices: readonly string[]): string | undefined =>
-    devices.some(hasLink) ? undefined : devices[0];
+    devices.some(hasCarrier) ? undefined : devices[0];
   const findDeadPath = (family: IpFamily): string | undefined => {
-    const others = defaultRoutes.flatMap((route) => (route.family === family ? route.devices : []));
-    const path = [...defaultDevices[family], ...others];
-    if (path.length > 0) return ifAllDown(path) ?? ifAllDown(worked);
+    const routeDevices = defaultRoutes.flatMap((route) => (route.family === family ? route.devices : []));
+    const path = [...defaultDevices[family], ...routeDevices];
+    if (path.length > 0) return ifAllDown(path) ?? ifAllDown(uplinksThatWorked);
     return ifAllDown(listClientUplinks(reconcile)) ?? ifAllDown(names);
   };
-  const dead = { IPv4: findDeadPath('IPv4'), IPv6: findDeadPath('IPv6') };
-  return routed.flatMap(({ vip }) => {
+  const deadDeviceByFamily = { IPv4: findDeadPath('IPv4'), IPv6: findDeadPath('IPv6') };
+  return routedVips.flatMap(({ vip }) => {
     // An on-link VIP goes to `lvs0` while its interface is set down.
     const subnetUplinks = uplinks
       .filter((uplink) => findUplink(vip, [uplink]) !== undefined)
       .map(({ name }) => name);
-    const device = ifAllDown(subnetUplinks) ?? dead[ipFamily(vip)];
+    const device = ifAllDown(subnetUplinks) ?? deadDeviceByFamily[ipFamily(vip)];
     return device === undefined ? [] : [[vip, device] as const];
   });
 }
@@ -80,10 +81,10 @@ function listClientUplinks({
   host,
   failover,
 }: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>): readonly string[] {
-  const { uplinks, worked } = host.uplinkHistory;
+  const { uplinks, uplinksThatWorked } = host.uplinkHistory;
   // The interface of VRRP is in use even if it has never had a carrier.
   return uplinks
-    .filter(({ name }) => worked.includes(name) || name === failover?.deadVrrpDevice)
+    .filter(({ name }) => uplinksThatWorked.includes(name) || name === failover?.deadVrrpDevice)
     .filter(
       (uplink) => host.nextHops.some((ip) => findUplink(ip, [uplink])) || !hasRealServers(uplink, desired),
     )

@@ -9,7 +9,7 @@ import {
   type WorkQueueOptions,
   type WorkResult,
 } from '#kube';
-import { carryConditions, type DirectorReport } from './director-report.ts';
+import { keepTransitionTimes, type DirectorReport } from './director-report.ts';
 import type { StoredDirector } from '../source/own-director.ts';
 
 export interface DirectorObjectOptions {
@@ -118,8 +118,12 @@ export class DirectorObject {
     const { uid = '', resourceVersion = '' } = metadata;
     const generation = report.observedGeneration ?? stored.spec?.generation;
     const now = formatTime(connection.clock.wallMs());
-    const carried = carryConditions(stored.conditions, report.conditions, generation);
-    const conditions = withProgress(carried, findBlocker(carried), { stored: stored.conditions, now });
+    const mergedConditions = keepTransitionTimes(stored.conditions, report.conditions, generation);
+    // While the director is not ready, this adds the condition `Reconciling`, which becomes `Stalled` after a deadline.
+    const conditions = withProgress(mergedConditions, findBlocker(mergedConditions), {
+      stored: stored.conditions,
+      now,
+    });
     const observed = generation === undefined ? {} : { observedGeneration: generation };
     const outcome = await this.#writer.write(
       { type: directorType, metadata: { name: nodeName, uid, resourceVersion }, status },

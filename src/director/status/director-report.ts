@@ -60,16 +60,16 @@ export interface ReportInput {
 export function computeDirectorReport(input: ReportInput): DirectorReport {
   const { reconcile, conditions, identity } = input;
   const { desired, ledger } = reconcile;
-  const releasing = listReleasing(reconcile);
+  const releasingVips = listReleasingVips(reconcile);
   const {
     refused,
     warnings,
     ofDirector: directorProblems,
   } = groupProblems(reconcile, input.peerProblems ?? []);
   const addressRoles = listAddressRoles(input).slice(0, maxAddressRoles);
-  const observed = reconcile.view.cluster?.ownDirector?.generation;
+  const observedGeneration = reconcile.view.cluster?.ownDirector?.generation;
   return {
-    ...(observed === undefined ? {} : { observedGeneration: observed }),
+    ...(observedGeneration === undefined ? {} : { observedGeneration }),
     version: identity.version,
     nodeName: identity.nodeName,
     kernel: identity.kernel,
@@ -82,11 +82,11 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
         lastTransitionTime: formatTime(input.nowMs),
       })),
     ],
-    ...describeProgress(reconcile),
-    ...describeSharing(reconcile),
-    ...describeSessions(reconcile),
+    ...describeMaintenanceProgress(reconcile),
+    ...describeSharedConnections(reconcile),
+    ...describeBgpSessions(reconcile),
     programmedThrough: programmedThrough(input),
-    releasing: releasing.slice(0, maxDirectorListLength),
+    releasing: releasingVips.slice(0, maxDirectorListLength),
     addressesInUse: listAddressesInUse(reconcile).slice(0, maxDirectorListLength),
     drains: describeDrains(reconcile),
     ...describeFailures(reconcile),
@@ -99,7 +99,7 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
       services: countServices(desired),
       realServers: countRealServers(desired),
       vips: new Set(desired.vips.map(({ vip }) => vip)).size,
-      releasing: releasing.length,
+      releasing: releasingVips.length,
       drains: ledger.drains.length,
       checked: summarizeHealth(reconcile).checked,
       failing: summarizeHealth(reconcile).failing.length,
@@ -108,19 +108,19 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
   };
 }
 
-function describeProgress({ maintenance }: ReconcileResult): Pick<DirectorReport, 'maintenance'> {
+function describeMaintenanceProgress({ maintenance }: ReconcileResult): Pick<DirectorReport, 'maintenance'> {
   if (maintenance === undefined) return {};
   const { sinceMs, connections } = maintenance;
   return { maintenance: { since: formatTime(sinceMs), ...connections } };
 }
 
-function describeSharing({ failover }: ReconcileResult): Pick<DirectorReport, 'sharedConnections'> {
+function describeSharedConnections({ failover }: ReconcileResult): Pick<DirectorReport, 'sharedConnections'> {
   const count = failover?.knownConnections;
   return count === undefined ? {} : { sharedConnections: count };
 }
 
 /** Absent without BGP, because the CRD of an earlier release rejects the field. */
-function describeSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp' | 'bgpEstablished'> {
+function describeBgpSessions({ bgp }: ReconcileResult): Pick<DirectorReport, 'bgp' | 'bgpEstablished'> {
   if (bgp === undefined) return {};
   const unannouncedPools = bgp.unannounced
     .slice(0, maxDirectorListLength)
@@ -189,7 +189,7 @@ export function retiredReport(identity: DirectorIdentity, nowMs: number): Direct
  * Keeps the last transition times from the stored object, since a restarted director does not know them. Keeps the
  * order of the conditions too, as a server-side apply does.
  */
-export function carryConditions(
+export function keepTransitionTimes(
   before: readonly Condition[],
   after: readonly Condition[],
   observedGeneration: number | undefined,
@@ -213,14 +213,15 @@ function programmedThrough({ reconcile, programmedThrough: before }: ReportInput
 }
 
 /** This director's virtual addresses that are still on an interface, although no VirtualService uses them. */
-function listReleasing({ host, ledger, desired }: ReconcileResult): readonly IpAddress[] {
-  const wanted = new Set<string>(desired.vips.map(({ vip }) => vip));
-  const listed = new Set(
-    ledger.vips.filter(({ vip }) => !wanted.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
+function listReleasingVips({ host, ledger, desired }: ReconcileResult): readonly IpAddress[] {
+  const desiredVips = new Set<string>(desired.vips.map(({ vip }) => vip));
+  const ledgerVipKeys = new Set(
+    ledger.vips.filter(({ vip }) => !desiredVips.has(vip)).map(({ vip, device }) => `${vip} ${device}`),
   );
   const bound = host.addresses.filter(
     (address) =>
-      !wanted.has(address.ip) && isOwnAddress(address, listed.has(`${address.ip} ${address.device}`)),
+      !desiredVips.has(address.ip) &&
+      isOwnAddress(address, ledgerVipKeys.has(`${address.ip} ${address.device}`)),
   );
   return [...new Set(bound.map(({ ip }) => ip))].toSorted();
 }
@@ -244,6 +245,7 @@ function listAddressesInUse({
       ip: conflict.ip,
       hardwareAddress: conflict.hardwareAddress,
       bound: conflict.isHeld,
+      // For DR and TUN, this names the real server that replies for the VIP, if it is known.
       ...findDirectReturnFacts(desired, conflict),
     })),
     ...routers.map((ip) => ({ ip, bound: false })),
@@ -252,7 +254,7 @@ function listAddressesInUse({
 
 /**
  * Lists the VIPs for which this director has another role than the controller would infer from its condition `Owner`,
- * such as `Standby` for one VIP on a master.
+ * which is True on the VRRP master. An example is `Standby` for one VIP on a master.
  */
 function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjectStatus['addressRoles'] {
   const { desired, failover, maintenance } = reconcile;
@@ -270,8 +272,8 @@ function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjec
     const announce = announcements.get(record?.lastPool?.name ?? record?.pool ?? '');
     const isExcluded = failover !== undefined && announce?.l2?.allowedNodes !== undefined;
     // A backup may not have added a new VIP to its election yet.
-    const unelected = owner === 'False' && announce?.l2 !== undefined ? 'Standby' : 'Routed';
-    const role = roles.get(ip) ?? (isExcluded ? 'Excluded' : unelected);
+    const roleWithoutElection = owner === 'False' && announce?.l2 !== undefined ? 'Standby' : 'Routed';
+    const role = roles.get(ip) ?? (isExcluded ? 'Excluded' : roleWithoutElection);
     return role === defaultAddressRole(owner, announce?.routed !== undefined) ? [] : { ip, role };
   });
 }

@@ -60,6 +60,7 @@ export interface PeerReport {
   readonly state: State;
   readonly reason: Reason;
   readonly role?: 'Master' | 'Backup' | undefined;
+  /** Why the director has its VRRP priority, in a few words for users. Absent without a fault or a preference. */
   readonly rankReason?: string | undefined;
   readonly addresses?: readonly string[] | undefined;
   readonly drainedServers?: readonly string[] | undefined;
@@ -144,17 +145,21 @@ export interface StatusCounts {
   readonly services: number;
   readonly realServers: number;
   readonly drains: number;
+  /** The real servers that have a health check. */
   readonly checked: number;
   readonly failing: number;
   readonly problems: number;
+  /** The IPVS services of other programs. */
   readonly foreignServices: number;
 }
 
 export interface DirectorCounters {
   /** The number of reconciles. */
   readonly passes: number;
+  /** The changes that the kernel has accepted. */
   readonly changes: number;
   readonly driftRepairs: number;
+  /** The changes that the kernel has rejected. */
   readonly refusedOperations: number;
 }
 

@@ -35,10 +35,12 @@ function computePortState(
   last: PortState | undefined,
 ): PortState | undefined {
   if (service === undefined || service.isForProbes) return undefined;
+  // An entry with `refuses` is no server: the director itself rejects its clients.
   const isServed = [...service.realServers].some(
     ([key, { isSorry, refuses }]) =>
       !isSorry && !refuses && (observed?.realServers.get(key)?.config.weight ?? 0) > 0,
   );
+  // With `omitsPeers`, working servers were left out because they are other directors.
   const state = isServed
     ? 'Served'
     : service.realServers.size > 0 || service.omitsPeers

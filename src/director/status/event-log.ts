@@ -54,11 +54,11 @@ export class EventLog {
       this.#report(transition);
     if (before?.ledger.drains !== after.ledger.drains) this.#compareDrains(before, after);
     if (before === undefined || before.desired.rejections === after.desired.rejections) return;
-    const known = new Set(
+    const oldRejections = new Set(
       before.desired.rejections.map(({ object, message }) => `${object.name} ${message}`),
     );
     for (const { object, reason, message } of after.desired.rejections) {
-      if (known.has(`${object.name} ${message}`)) continue;
+      if (oldRejections.has(`${object.name} ${message}`)) continue;
       const service = object.kind === 'VirtualService' ? object : undefined;
       this.#add({ type: 'Warning', object, service, reason, message });
     }
@@ -82,21 +82,21 @@ export class EventLog {
 
   #compareDrains(before: ReconcileResult | undefined, after: ReconcileResult): void {
     // After a restart, drains continue that the previous process has reported.
-    const known =
+    const knownDrains =
       before?.ledger.drains ?? after.ledger.drains.filter(({ sinceMs }) => sinceMs < this.#startMs);
-    const ended = new Map(known.map((drain) => [entryOf(drain), drain]));
+    const endedDrains = new Map(knownDrains.map((drain) => [entryOf(drain), drain]));
     const owners = new Map<string, ObjectRef | undefined>();
     for (const drain of after.ledger.drains) {
       const owner = this.ownerOf(drain.service, after) ?? (before && this.ownerOf(drain.service, before));
       owners.set(drain.service, owner);
-      if (ended.delete(entryOf(drain))) continue;
+      if (endedDrains.delete(entryOf(drain))) continue;
       const isForProbes = [before, after].some(
         (reconcile) => reconcile?.desired.services.get(drain.service)?.isForProbes,
       );
       if (isForProbes || isDown(drain, after)) this.#unreportedDrains.add(entryOf(drain));
       else this.#report(describeDrainStart(drain, owner));
     }
-    for (const [entry, drain] of ended) {
+    for (const [entry, drain] of endedDrains) {
       if (this.#unreportedDrains.delete(entry) || before === undefined) continue;
       const isBack = after.host.table.get(drain.service)?.realServers.has(drain.realServer) === true;
       if (isBack && isDown(drain, before)) continue;

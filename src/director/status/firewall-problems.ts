@@ -12,7 +12,10 @@ import type { ProblemStatus } from '../source/desired-source.ts';
 
 const lastAnalysis = cacheSlot<FirewallReport>(isEqualJson);
 
-/** Warns of the VirtualServices that the host's iptables firewall closes, limits or fails to limit. */
+/**
+ * Warns of the VirtualServices whose ports the host's iptables firewall closes, limits to some clients, or fails to
+ * limit.
+ */
 export function findFirewallProblems(
   { acceptedServices }: DesiredState,
   { host, configuration }: { readonly host: HostState; readonly configuration: DirectorConfiguration },
@@ -20,6 +23,7 @@ export function findFirewallProblems(
 ): readonly Rejection[] {
   if (host.inputFirewalls === undefined) return [];
   const { uplinks, defaultDevices } = host.uplinkHistory;
+  // Whether the director opens the ports of its services in the firewall.
   const isOpening = configuration.firewall === 'Manage';
   const analysis = caches.keep(
     lastAnalysis,
@@ -40,17 +44,20 @@ function warnOfService(
   analysis: FirewallReport,
   last: readonly Rejection[] | undefined,
 ): readonly Rejection[] | undefined {
-  const spans = services.flatMap(({ claims }) => claims);
+  const portRanges = services.flatMap(({ claims }) => claims);
   const allowsRanges = !services.some(({ service }) => service.isOnNode);
-  const warnings = warnOfFirewall(analysis, spans, resource.spec.sourceRanges.length > 0, allowsRanges).map(
-    ({ reason, message, remedy }): Rejection => ({
-      object: owner,
-      path: ['spec', 'ports'],
-      severity: 'warning',
-      reason,
-      message: `${message} ${remedy}`,
-    }),
-  );
+  const warnings = warnOfFirewall(
+    analysis,
+    portRanges,
+    resource.spec.sourceRanges.length > 0,
+    allowsRanges,
+  ).map(({ reason, message, remedy }): Rejection => ({
+    object: owner,
+    path: ['spec', 'ports'],
+    severity: 'warning',
+    reason,
+    message: `${message} ${remedy}`,
+  }));
   return warnings.length === 0 ? undefined : keepIfEqual(last, warnings);
 }
 

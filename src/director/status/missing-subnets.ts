@@ -19,8 +19,10 @@ export function adviseOnMissingSubnets(
   failover: FailoverState | undefined,
   hasCluster: boolean,
 ): readonly VipFault[] {
+  // `vipsOutsideSubnets` are the VIPs in whose subnet this director has no address, while another has. `distantPeers`
+  // are the other directors that lack a subnet which this one has.
   const { vipsOutsideSubnets = [], distantPeers = [], groups = [] } = failover ?? {};
-  const held = new Set(
+  const heldVips = new Set(
     vipsOutsideSubnets.length === 0 ? [] : groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])),
   );
   const advise = (ip: IpAddress, reason: VipFault['reason'], finding: string): VipFault => ({
@@ -30,7 +32,7 @@ export function adviseOnMissingSubnets(
     message: `${finding} ${remedies}`,
   });
   const ownWarnings = vipsOutsideSubnets.map((ip) =>
-    held.has(ip)
+    heldVips.has(ip)
       ? advise(
           ip,
           'HeldOutsideSubnet',

@@ -12,6 +12,7 @@ import { collectProblems, listServerErrors, summarizeHealth, type ReconcileResul
 import { describeVirtualServices, noRealServers } from './virtual-service-status.ts';
 
 export interface GroupedProblems {
+  /** The errors, which keep an object from being served. */
   readonly refused: readonly DirectorRejection[];
   readonly warnings: readonly DirectorRejection[];
   /** The problems of the director itself, such as those of its settings. */
@@ -35,14 +36,14 @@ export function groupProblems(
   }));
   const errors = [
     ...listOfSeverity('error'),
-    ...listUnbound(reconcile),
+    ...listUnboundVipErrors(reconcile),
     ...serverFaults.filter(({ isClosed }) => isClosed),
   ];
-  const known = new Set(errors.map(({ object }) => object));
+  const objectsWithErrors = new Set(errors.map(({ object }) => object));
   const withoutLink = [...listVipsWithoutLink(reconcile), ...listBehindDeadLinks(reconcile)];
-  const { Unused: unused = [], NoServers: withoutServers = [] } = listEmpty(reconcile);
+  const { Unused: unused = [], NoServers: withoutServers = [] } = listEmptyServices(reconcile);
   return {
-    refused: orderFairly([...errors, ...withoutLink.filter(({ object }) => !known.has(object))]),
+    refused: orderFairly([...errors, ...withoutLink.filter(({ object }) => !objectsWithErrors.has(object))]),
     // The list has a size limit. Services without endpoints come last, because the controller already knows of them.
     warnings: orderFairly([
       ...[...findDownPorts(reconcile)].map(([object, fault]) => ({ ...fault, object })),
@@ -74,7 +75,7 @@ function orderFairly(problems: readonly DirectorRejection[]): readonly DirectorR
     }));
 }
 
-function listUnbound({ failures, desired }: ReconcileResult): readonly DirectorRejection[] {
+function listUnboundVipErrors({ failures, desired }: ReconcileResult): readonly DirectorRejection[] {
   return [...failures.values()].flatMap((failure) =>
     ownersOfVip(failure, desired).map((owner) => ({
       object: formatObjectRef(owner),
@@ -97,34 +98,37 @@ function listVipsWithoutLink(reconcile: ReconcileResult): readonly DirectorRejec
 }
 
 /** Lists the services without a server, unless health checks or maintenance are the cause, whose reports say more. */
-function listEmpty(reconcile: ReconcileResult): Partial<Record<EmptyReason, readonly DirectorRejection[]>> {
+function listEmptyServices(
+  reconcile: ReconcileResult,
+): Partial<Record<EmptyReason, readonly DirectorRejection[]>> {
   if (reconcile.maintenance !== undefined) return {};
   const failing = new Set(
     summarizeHealth(reconcile).services.flatMap((service) => (canServe(service.fault) ? [] : service.object)),
   );
-  const rejecting = new Set(
+  const withRejectedServers = new Set(
     listServerErrors(reconcile).map(({ virtualService }) => `VirtualService ${virtualService}`),
   );
   const empty = [...reconcile.emptyServices.keys()].flatMap((object) =>
     failing.has(object) ? [] : { ...noRealServers, object },
   );
   return Object.groupBy(empty, ({ object }) =>
-    rejecting.has(object) ? 'Unused' : (reconcile.emptyServices.get(object) ?? 'NoServers'),
+    withRejectedServers.has(object) ? 'Unused' : (reconcile.emptyServices.get(object) ?? 'NoServers'),
   );
 }
 
+/** Lists the VirtualServices whose real servers are all behind an interface without a link. */
 function listBehindDeadLinks(reconcile: ReconcileResult): readonly DirectorRejection[] {
   const deadLinkTo = createDeadLinkFinder(reconcile.host);
-  const suspects = new Set<string>();
+  const affectedServices = new Set<string>();
   for (const { owner, realServers } of reconcile.desired.services.values())
     for (const { key, config } of realServers.values()) {
       if (config.weight === 0) continue;
-      if (deadLinkTo(key.rip) !== undefined) suspects.add(objectKey(owner));
+      if (deadLinkTo(key.rip) !== undefined) affectedServices.add(objectKey(owner));
       break;
     }
-  if (suspects.size === 0) return [];
+  if (affectedServices.size === 0) return [];
   const resources = reconcile.desired.accepted.virtualServices.filter(({ metadata }) =>
-    suspects.has(objectKey(metadata)),
+    affectedServices.has(objectKey(metadata)),
   );
   return describeVirtualServices(reconcile, resources).flatMap((status) =>
     status.reason === noLink ? { ...status, object: formatObjectRef(status.object) } : [],

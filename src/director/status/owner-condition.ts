@@ -10,7 +10,10 @@ const splitBrainHint =
   'No other director responds on the VRRP interface, so that host may be one (split brain). Repair the network ' +
   'between the directors, or remove the address from that host.';
 
-/** Returns the condition `Owner`. It states only what this director has observed. */
+/**
+ * Returns the condition `Owner`, which is True while this director is a VRRP master. It states only what this director
+ * has observed.
+ */
 export function describeOwner(
   failover: SharingState,
   { contested }: Pick<ReconcileResult, 'contested'>,
@@ -56,6 +59,7 @@ function describeMaster(failover: SharingState, contested: ReconcileResult['cont
       'Alone',
       `This director has ${heldVips}. No other director responds in its network, so none can take over.`,
     ];
+  // `heldWithoutAdverts` are the VIPs that another director holds, although its VRRP adverts do not arrive here.
   const unheard =
     failover.heldWithoutAdverts.length === 0 ? '' : ` ${describeMissingAdverts(failover.heldWithoutAdverts)}`;
   return ['Elected', `This director has ${heldVips}.${unheard}`];

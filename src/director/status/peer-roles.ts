@@ -24,7 +24,7 @@ export interface PeerRolesOptions {
   readonly findOwnAddress: () => IpAddress | undefined;
 }
 
-/** A longer list is left out, so that the message fits into one packet. */
+/** A longer list of addresses is left out, so that the message fits into one packet. */
 const maxAddresses = 12;
 
 export class PeerRoles {
@@ -67,6 +67,7 @@ export class PeerRoles {
     if (bytes !== undefined || peers.heard('settings').has(address))
       return { address, isResponding: true, report: bytes && decodeReport(bytes) };
     const before = this.#current.peers?.find((peer) => peer.address === address);
+    // A peer counts as silent after `silentBeats` beats without a message.
     const isSilent = this.#beats > silentBeats + 1;
     const silentSince = isSilent ? formatTime(clock.wallMs() - silentBeats * beatMs) : undefined;
     return {

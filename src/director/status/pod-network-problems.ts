@@ -35,13 +35,14 @@ export function findPodNetworkProblems({
   links,
   packetRules,
 }: HostState): readonly ProblemStatus[] {
-  const losesMarks = refusedChains.includes('kept-connections') || refusedChains.includes('intercepted');
-  const keepsMarks =
+  const cannotRestoreMarks =
+    refusedChains.includes('kept-connections') || refusedChains.includes('intercepted');
+  const cannotClearMarks =
     refusedChains.includes('spent-marks') &&
     packetRules !== undefined &&
     hasTrait(packetRules, 'marked') &&
     links.some(({ kind }) => kind === 'vxlan' || kind === 'geneve');
-  return [...(losesMarks ? [acceptedTooEarly] : []), ...(keepsMarks ? [markedOverlay] : [])];
+  return [...(cannotRestoreMarks ? [acceptedTooEarly] : []), ...(cannotClearMarks ? [markedOverlay] : [])];
 }
 
 /**

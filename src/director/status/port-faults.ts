@@ -13,7 +13,7 @@ interface PortFault extends Problem {
   readonly owner: ObjectRef;
 }
 
-const maxNamed = 8;
+const maxNamedPorts = 8;
 
 /** Finds the VirtualServices on which some ports fail as a whole and others do not, by `formatObjectRef`. */
 export const findDownPorts = memoize((reconcile: ReconcileResult): ReadonlyMap<string, PortFault> => {
@@ -36,16 +36,18 @@ export const findDownPorts = memoize((reconcile: ReconcileResult): ReadonlyMap<s
     ([, service]) => names.has(service.owner.name) && service.isForProbes !== true,
   );
   for (const [object, ipvsServices] of Map.groupBy(siblings, ([, { owner }]) => formatObjectRef(owner))) {
-    const lost = ipvsServices.flatMap(([key]) => (down.has(key) ? key : []));
-    const [, working] =
+    const downKeys = ipvsServices.flatMap(([key]) => (down.has(key) ? key : []));
+    const [, workingService] =
       ipvsServices.find(
         ([key, { realServers }]) => !down.has(key) && [...realServers.values()].some(getsClients),
       ) ?? [];
-    if (working === undefined || lost.length === 0 || lost.some((key) => starting.has(key))) continue;
+    if (workingService === undefined || downKeys.length === 0 || downKeys.some((key) => starting.has(key)))
+      continue;
     const list =
-      lost.toSorted().slice(0, maxNamed).join(', ') + (lost.length > maxNamed ? ' and others' : '');
+      downKeys.toSorted().slice(0, maxNamedPorts).join(', ') +
+      (downKeys.length > maxNamedPorts ? ' and others' : '');
     const message = `Too few real servers work for ${list}. Another port or address is not affected.`;
-    faults.set(object, { owner: working.owner, reason: 'PortDown', message });
+    faults.set(object, { owner: workingService.owner, reason: 'PortDown', message });
   }
   return faults;
 });

@@ -9,7 +9,7 @@ import type { ObservedVersions } from '../source/desired-source.ts';
 export class ProgrammedVersions {
   #last: ObservedVersions = {};
   /** The versions from before each pending VIP was added, oldest first. */
-  #before: ReadonlyMap<IpAddress, ObservedVersions> = new Map();
+  #versionsBeforeVip: ReadonlyMap<IpAddress, ObservedVersions> = new Map();
 
   /**
    * Returns the versions that count as programmed.
@@ -17,13 +17,13 @@ export class ProgrammedVersions {
    */
   update(versions: ObservedVersions, awaited: readonly IpAddress[]): ObservedVersions {
     const awaitedVips = new Set(awaited);
-    const kept = [...this.#before].filter(([ip]) => awaitedVips.has(ip));
-    this.#before = new Map([
+    const kept = [...this.#versionsBeforeVip].filter(([ip]) => awaitedVips.has(ip));
+    this.#versionsBeforeVip = new Map([
       ...kept,
-      ...awaited.map((ip) => [ip, this.#before.get(ip) ?? this.#last] as const),
+      ...awaited.map((ip) => [ip, this.#versionsBeforeVip.get(ip) ?? this.#last] as const),
     ]);
     this.#last = versions;
-    const [oldest = versions] = this.#before.values();
+    const [oldest = versions] = this.#versionsBeforeVip.values();
     return oldest;
   }
 }

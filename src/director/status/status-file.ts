@@ -28,12 +28,15 @@ export class StatusFile {
     this.#clock = clock;
     this.#path = join(stateDirectory, 'status.json');
     this.#logger = logger;
-    // A damaged or newer file is set aside instead of overwritten.
+    // A damaged or newer file is renamed instead of overwritten.
     const previous = loadStoredFile(this.#path, statusFormat, { logger, keepAside: true });
     this.wasIsolated = previous?.conditions.some(({ reason }) => reason === 'MostServersFail') === true;
   }
 
-  /** A failed write does not stop the director. It is logged once. @returns whether it was written */
+  /**
+   * A failed write does not stop the director. It is logged once.
+   * @returns whether it was written
+   */
   write(status: DirectorStatus): boolean {
     try {
       const text = JSON.stringify({ schemaVersion: statusFormat.version, ...status }, undefined, 1);

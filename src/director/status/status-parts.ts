@@ -29,6 +29,7 @@ import type { EmptyReason } from './empty-services.ts';
 export interface ReconcileResult {
   /** Why the director leaves its clients to the others. */
   readonly unfit?: Problem | undefined;
+  /** The objects as their source has supplied them. */
   readonly view: DesiredView;
   /** The object versions that are fully programmed in the kernel; see `ProgrammedVersions`. */
   readonly programmed: ObservedVersions;
@@ -38,12 +39,14 @@ export interface ReconcileResult {
   /** The VirtualServices for which the kernel has no server with a weight, by `formatObjectRef`. */
   readonly emptyServices: ReadonlyMap<string, EmptyReason>;
   readonly ledger: Ledger;
+  /** The changes that were sent to the kernel, and what became of them. */
   readonly result: ApplyResult;
   readonly failures: ReadonlyMap<string, ChangeFailure>;
   /** Addresses that other hosts hold, in addition to or instead of this director. */
   readonly contested: readonly ContestedVip[];
   /** Describes another program that modifies this director's entries, if there is one. */
   readonly conflictingWriter: string | undefined;
+  /** Why a bound VIP could not be announced by ARP or NDP. */
   readonly announcementProblem: LvsError | undefined;
   /** Undefined if this director does not share its VIPs. */
   readonly failover?: SharingState | undefined;
@@ -102,7 +105,7 @@ export function collectProblems(
     ...checkProblems,
     ...kernelErrors,
     ...gateways,
-    ...describeSync(reconcile),
+    ...describeSyncProblem(reconcile),
     ...listBgpProblems(reconcile.bgp, locate),
     ...(reconcile.settings ?? []),
   ];
@@ -137,7 +140,7 @@ export const listServerErrors = memoize(
   },
 );
 
-function describeSync({ failover }: Pick<ReconcileResult, 'failover'>): readonly ProblemStatus[] {
+function describeSyncProblem({ failover }: Pick<ReconcileResult, 'failover'>): readonly ProblemStatus[] {
   if (failover?.syncProblem === undefined) return [];
   const message = formatErrorForUser(failover.syncProblem);
   return [{ where: 'failover', object: undefined, severity: 'warning', reason: 'ConnectionSync', message }];
@@ -151,12 +154,12 @@ export function listContestedGateways({
   return contested.filter(({ ip }) => failover?.gatewayAddresses.includes(ip) === true);
 }
 
-/** The draining real servers, at most `cap`. */
+/** Lists the draining real servers, at most `maxLength`. */
 export function describeDrains(
   { ledger, host }: ReconcileResult,
-  cap = maxListLength,
+  maxLength = maxListLength,
 ): readonly DrainStatus[] {
-  return ledger.drains.slice(0, cap).map((drain) => {
+  return ledger.drains.slice(0, maxLength).map((drain) => {
     const connections = host.table.get(drain.service)?.realServers.get(drain.realServer)?.connections;
     return {
       service: drain.service,
@@ -178,10 +181,10 @@ export function summarizeHealth({ health }: Pick<ReconcileResult, 'health'>): He
   return summaryOf(health);
 }
 
-/** Failing real servers, at most `cap`, those that have failed longest first. */
+/** Lists the failing real servers. If there are more than `maxLength`, it lists those that have failed longest. */
 export function describeFailing(
   { health }: Pick<ReconcileResult, 'health'>,
-  cap = maxListLength,
+  maxLength = maxListLength,
   /**
    * For `Cluster`, a cause is included only if the server is a pod of the tenant itself, because other tenants may be
    * allowed to read Director objects.
@@ -189,9 +192,11 @@ export function describeFailing(
   reader: 'Host' | 'Cluster' = 'Host',
 ): readonly FailingStatus[] {
   const { failing } = summarizeHealth({ health });
-  const first =
-    failing.length <= cap ? failing : failing.toSorted((a, b) => a.sinceMs - b.sinceMs).slice(0, cap);
-  return first.map(({ service, realServer, object, reason, cause, isOwnPod, sinceMs }) => ({
+  const listedServers =
+    failing.length <= maxLength
+      ? failing
+      : failing.toSorted((a, b) => a.sinceMs - b.sinceMs).slice(0, maxLength);
+  return listedServers.map(({ service, realServer, object, reason, cause, isOwnPod, sinceMs }) => ({
     service,
     realServer,
     object,

@@ -87,7 +87,8 @@ const pidNamespace = readPidNamespace();
 const minIntervalMs = 1000;
 const pauseMs = 300;
 const firstDelayMs = 20;
-const heldMessage = 'Most objects are missing. They are kept until a second list confirms the removal.';
+const heldRemovalsMessage =
+  'Most objects are missing. They are kept until a second list confirms the removal.';
 
 /**
  * Builds the status from the result of a reconcile. This costs as much as the reconcile itself, so it happens about
@@ -100,13 +101,13 @@ export class StatusReporter {
   readonly #events: EventLog;
   #counters = { passes: 0, changes: 0, driftRepairs: 0, refusedOperations: 0 };
   #lastReconcile: ReconcileResult | undefined;
-  #held: DirectorStatus['held'];
+  #heldRemovals: DirectorStatus['held'];
   readonly #writer = new DelayedWriter<void>({
     write: () => this.#write(),
     delays: () => ({ quietMs: this.#quietMs, longestMs: minIntervalMs }),
   });
   #lastWriteMs = Number.NEGATIVE_INFINITY;
-  #lastVipMs = Number.NEGATIVE_INFINITY;
+  #lastNewVipMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: StatusReporterOptions) {
     this.#options = options;
@@ -146,13 +147,13 @@ export class StatusReporter {
       refusedOperations: this.#counters.refusedOperations + result.failures.length,
     };
     const entries = reconcile.view.heldRemovals;
-    this.#held =
+    this.#heldRemovals =
       entries === 0
         ? undefined
         : {
             entries,
-            since: this.#held?.since ?? formatTime(this.#options.clock.wallMs()),
-            message: heldMessage,
+            since: this.#heldRemovals?.since ?? formatTime(this.#options.clock.wallMs()),
+            message: heldRemovalsMessage,
           };
     for (const type of Object.keys(conditionRules))
       this.#applyRule(type as keyof typeof conditionRules, this.#lastReconcile);
@@ -167,8 +168,8 @@ export class StatusReporter {
    */
   #reportNewVip(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - this.#lastVipMs > minIntervalMs) this.flush();
-    this.#lastVipMs = nowMs;
+    if (nowMs - this.#lastNewVipMs > minIntervalMs) this.flush();
+    this.#lastNewVipMs = nowMs;
   }
 
   /** Evidence sets its own conditions, and never `Ready` or `Programmed`. */
@@ -251,7 +252,7 @@ export class StatusReporter {
 
   #compute(
     reconcile: ReconcileResult,
-    cap: number,
+    maxLength: number,
     explainWeights?: StatusReporterOptions['explainWeights'],
   ): DirectorStatus {
     const { view, desired, host, ledger } = reconcile;
@@ -276,8 +277,8 @@ export class StatusReporter {
       ),
       ...(this.#options.listPeerProblems?.() ?? []),
     ];
-    const listed = view.resources.virtualServices.slice(0, cap);
-    const attribute = <Entry extends { readonly service: string }>(entry: Entry) => {
+    const listedServices = view.resources.virtualServices.slice(0, maxLength);
+    const withVirtualService = <Entry extends { readonly service: string }>(entry: Entry) => {
       const owner = this.#events.ownerOf(entry.service, reconcile);
       return { ...entry, virtualService: owner && objectKey(owner) };
     };
@@ -292,13 +293,13 @@ export class StatusReporter {
       kernel: this.#options.kernel,
       conditions: this.#conditions,
       source: view.status,
-      virtualServices: describeVirtualServices(reconcile, listed).map((status) =>
+      virtualServices: describeVirtualServices(reconcile, listedServices).map((status) =>
         withWeights(withEvidence(status, reconcile), explainWeights?.(objectKey(status.object))),
       ),
-      drains: describeDrains(reconcile, cap).map(attribute),
-      failing: describeFailing(reconcile, cap).map(attribute),
-      problems: attributeProblems(problems.slice(0, cap), reconcile),
-      held: this.#held,
+      drains: describeDrains(reconcile, maxLength).map(withVirtualService),
+      failing: describeFailing(reconcile, maxLength).map(withVirtualService),
+      problems: attributeProblems(problems.slice(0, maxLength), reconcile),
+      held: this.#heldRemovals,
       sharedConnections: reconcile.failover?.knownConnections,
       address,
       peers,
@@ -312,7 +313,7 @@ export class StatusReporter {
         checked: summarizeHealth(reconcile).checked,
         failing: summarizeHealth(reconcile).failing.length,
         problems: problems.length,
-        foreignServices: countForeign(host),
+        foreignServices: countForeignServices(host),
       },
       counters: this.#counters,
     };
@@ -331,7 +332,7 @@ function describeLoadFault(
 }
 
 /** Counts the IPVS services of other programs. */
-export function countForeign({ table }: HostState): number {
+export function countForeignServices({ table }: HostState): number {
   return sumForeign(table);
 }
 

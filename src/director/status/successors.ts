@@ -7,7 +7,8 @@ import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 /** Names are cut, so that a report fits into one packet. */
 const maxNameLength = 80;
 
-export function listUnserved(reconcile: ReconcileResult | undefined): readonly string[] {
+/** Names the objects that this director rejects, or for which it has no working servers. */
+export function listUnservedObjects(reconcile: ReconcileResult | undefined): readonly string[] {
   if (reconcile === undefined) return [];
   if (reconcile.health.memory.isolation !== undefined) return ['the services whose servers it cannot reach'];
   const down = summarizeHealth(reconcile).services.flatMap(({ object, fault: reason }) =>
@@ -19,15 +20,15 @@ export function listUnserved(reconcile: ReconcileResult | undefined): readonly s
   return [...new Set([...down, ...rejected].map((name) => name.slice(0, maxNameLength)))];
 }
 
-export function warnOfSuccessors(
+export function warnOfUnfitPeers(
   peers: readonly PeerStatus[],
   reconcile: ReconcileResult | undefined,
 ): readonly string[] {
-  const unservedHere = new Set(listUnserved(reconcile));
+  const unservedHere = new Set(listUnservedObjects(reconcile));
   return peers.flatMap(({ address, isResponding, report }) => {
-    const lost = report?.unserved?.filter((name) => !unservedHere.has(name)) ?? [];
-    return isResponding && lost.length > 0
-      ? `The director ${address} cannot serve ${lost.join(', ')}, so its clients may fail.`
+    const unservedByPeerOnly = report?.unserved?.filter((name) => !unservedHere.has(name)) ?? [];
+    return isResponding && unservedByPeerOnly.length > 0
+      ? `The director ${address} cannot serve ${unservedByPeerOnly.join(', ')}, so its clients may fail.`
       : [];
   });
 }

@@ -1,6 +1,7 @@
 /**
- * A VIP outside the host's subnets is announced on the interface of the default route. That is right for a second subnet
- * on the same LAN, and wrong for a VLAN in which the host has no address. Only the administrator knows which it is.
+ * Warns about VIPs that may belong on an unnumbered link, which is an interface without a subnet. A VIP outside the
+ * host's subnets is announced on the interface of the default route. That is right for a second subnet on the same LAN,
+ * and wrong for a VLAN in which the host has no address. Only the administrator knows which it is.
  */
 import { ipFamily, type IpFamily } from '#base';
 import {
@@ -50,6 +51,7 @@ function listUnnumbered(family: IpFamily, { links, addresses }: Network): readon
         address.protocol !== vipAddressProtocol &&
         !isLinkLocal(address.ip),
     );
+  // A port (`isPort`) is an interface that belongs to a bridge, a bond or a VRF.
   return links
     .filter(
       ({ index, hasCarrier, hasArp, isPort }) =>

@@ -11,6 +11,8 @@ export function rejectUnreachableVips(
   { links, addresses, uplinkHistory: { uplinks } }: HostState,
   caches: Caches,
 ): readonly Rejection[] {
+  // `unheld` are the VIPs that another director should hold, but for which no host replies. `unassigned` are those that
+  // no director may hold.
   const { unheld = [], unassigned = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
   return reportVipFaults(desired, [

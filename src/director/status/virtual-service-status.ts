@@ -49,9 +49,11 @@ interface StatusParts {
   /** The destination networks of a service that has those instead of VIPs. */
   networks?: readonly string[];
   isOnNode?: true;
+  // The number of real servers with a weight above 0.
   serving: number;
   /** The interface without a link of each serving real server that is behind one. */
   readonly deadLinks: string[];
+  // The number of real servers with weight 0.
   quiesced: number;
   failing: number;
   // The worst of its IPVS services with failing servers.
@@ -63,11 +65,11 @@ interface StatusParts {
 
 function gatherStatusParts(
   reconcile: ReconcileResult,
-  listed: readonly VirtualServiceResource[],
+  listedServices: readonly VirtualServiceResource[],
 ): ReadonlyMap<string, StatusParts> {
   const { desired, health } = reconcile;
   const byOwner = new Map<string, StatusParts>(
-    listed.map((resource) => [
+    listedServices.map((resource) => [
       formatObjectRef(objectRefOf(resource)),
       {
         addresses: new Set(),
@@ -82,7 +84,7 @@ function gatherStatusParts(
   );
   const deadLinkTo = createDeadLinkFinder(reconcile.host);
   const vipsOfMark = vipsByMark(desired.allocations.marks);
-  const names = new Set(listed.map(({ metadata }) => metadata.name));
+  const names = new Set(listedServices.map(({ metadata }) => metadata.name));
   for (const service of desired.services.values()) {
     // The name is tested first because that is cheap, and the status lists only the first few of thousands of
     // VirtualServices.
@@ -93,6 +95,7 @@ function gatherStatusParts(
     for (const vip of vips) parts.addresses.add(vip);
     if (service.isOnNode) parts.isOnNode = true;
     for (const realServer of service.realServers.values()) {
+      // An entry with `refuses` is no server: the director itself rejects its clients.
       if (realServer.isSorry || realServer.refuses) continue;
       if (realServer.config.weight > 0) parts.serving++;
       else parts.quiesced++;
@@ -100,7 +103,7 @@ function gatherStatusParts(
       if (deadLink !== undefined) parts.deadLinks.push(deadLink);
     }
   }
-  for (const { metadata } of listed) {
+  for (const { metadata } of listedServices) {
     const resource = desired.acceptedVersions.virtualServices.get(objectKey(metadata));
     if (resource === undefined || !isIntercepting(resource.spec)) continue;
     const parts = byOwner.get(formatObjectRef(objectRefOf(resource)));
@@ -163,6 +166,7 @@ function findNetworkProblem(
   if (serving > 0 && deadLinks.length === serving)
     return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
   if (failover?.problem === undefined) return undefined;
+  // `vipsNotHeld` are the shared VIPs that this host does not hold while the VRRP election does not work.
   const isUnheld = failover.vipsNotHeld?.some((vip) => addresses.has(vip)) === true;
   return isUnheld ? { reason: 'NoElection', message: formatErrorForUser(failover.problem) } : undefined;
 }

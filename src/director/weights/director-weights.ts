@@ -7,7 +7,7 @@ import type { WeightLoop, WeightLoopOptions } from './weight-loop.ts';
 export class DirectorWeights {
   readonly #options: WeightLoopOptions;
   #loop: WeightLoop | undefined;
-  #checked: DesiredState['accepted']['virtualServices'] | undefined;
+  #lastVirtualServices: DesiredState['accepted']['virtualServices'] | undefined;
 
   constructor(options: WeightLoopOptions) {
     this.#options = options;
@@ -16,14 +16,18 @@ export class DirectorWeights {
   /** Returns the declared state with computed weights. It is the same object if no VirtualService has any. */
   async apply(declared: DesiredState, caches?: Caches): Promise<DesiredState> {
     const { virtualServices } = declared.accepted;
-    if (this.#loop === undefined && virtualServices !== this.#checked) {
-      this.#checked = virtualServices;
+    if (this.#loop === undefined && virtualServices !== this.#lastVirtualServices) {
+      this.#lastVirtualServices = virtualServices;
       if (virtualServices.some(({ spec }) => followsLoadWithoutCluster(spec))) await this.#load();
     }
     return this.#loop?.apply(declared, caches) ?? declared;
   }
 
-  /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
+  /**
+   * Explains the weights of a VirtualService.
+   * @param key its `namespace/name`
+   * @returns undefined if the configured weights apply
+   */
   explain(key: string): WeightsExplanation | undefined {
     return this.#loop?.explain(key);
   }

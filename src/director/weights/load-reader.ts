@@ -40,7 +40,7 @@ export class LoadReader {
   readonly #reports: ReportPoller;
   #prometheus: { readonly client: PrometheusClient; readonly metrics: WeightMetrics } | undefined;
   /** The desired state with only those services that share a server with a pool. */
-  #counted: DesiredState | undefined;
+  #countedState: DesiredState | undefined;
   #pools: readonly WeightPool[] = [];
   #index: PoolsByAddress = new Map();
   #targets: ReturnType<typeof listReportTargets> = [];
@@ -48,7 +48,7 @@ export class LoadReader {
   constructor(options: LoadReaderOptions) {
     this.#options = options;
     const { host, clock, logger } = options;
-    const current = () => ({ table: host.state.table, desired: this.#counted });
+    const current = () => ({ table: host.state.table, desired: this.#countedState });
     this.#traffic = new TrafficReader({ host: host.traffic, clock, current });
     this.#reports = new ReportPoller({ clock, logger });
   }
@@ -58,7 +58,7 @@ export class LoadReader {
     const services = [...desired.services].filter(([, { realServers }]) =>
       [...realServers.values()].some(({ key }) => addresses.has(key.rip)),
     );
-    this.#counted = { ...desired, services: new Map(services) };
+    this.#countedState = { ...desired, services: new Map(services) };
   }
 
   /**
@@ -107,7 +107,9 @@ export class LoadReader {
 
   #pollServers(pools: readonly WeightPool[]): void {
     const keys = new Set(pools.map(({ key }) => key));
-    const targets = listReportTargets(this.#counted).filter(({ virtualService }) => keys.has(virtualService));
+    const targets = listReportTargets(this.#countedState).filter(({ virtualService }) =>
+      keys.has(virtualService),
+    );
     if (!isSameList(targets, this.#targets)) this.#targets = targets;
     this.#reports.poll(this.#targets);
     const { failures } = this.#reports;

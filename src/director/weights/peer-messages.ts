@@ -11,7 +11,7 @@ import type { CountersDocument as OwnCounters } from '../endpoint/counters-page.
 export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason'> {
   /** `namespace/name` */
   readonly virtualService: string;
-  /** Advised weights, with a mean near 100. A server with 0 has none. */
+  /** Advised weights, which are computed from load and have a mean near 100. A server with 0 has none. */
   readonly weights: readonly (readonly [address: string, weight: number])[];
   /**
    * Set if the weights contain no slow start for new servers, so that each director applies its own ramp. Directors of
@@ -40,11 +40,11 @@ export function decodeWeights(bytes: Buffer): WeightsMessage | undefined {
   if (typeof virtualService !== 'string' || !Array.isArray(weights) || !weights.every(isRow))
     return undefined;
   // A later release may have more reasons.
-  const known = isReason(reason) ? reason : 'StartWeight';
+  const knownReason = isReason(reason) ? reason : 'StartWeight';
   return {
     virtualService,
     isFromLoad: isFromLoad === true,
-    reason: known,
+    reason: knownReason,
     weights,
     ...(unramped === true && { unramped }),
   };

@@ -16,20 +16,21 @@ const meanWeight = 100;
 const maxKernelWeight = 65_535;
 
 /**
- * The weights of one VirtualService on a standalone director. They are computed here by a `WeightPool`, or copied from
- * another director. A new pool continues from the last weights, as a newly elected controller does.
+ * The weights of one VirtualService on a standalone director. They are computed here by a `WeightPool`, which turns the
+ * load of the servers into advised weights, or they are copied from another director. A new pool continues from the
+ * last weights, as a newly elected controller does.
  */
 export class ServiceWeights {
   #service: WeightedService;
   #servers: readonly ListedServer[];
   /** The addresses of `#servers`. */
-  #listed: ReadonlySet<string>;
+  #serverAddresses: ReadonlySet<string>;
   #health: HealthMemory | undefined;
   /** The advised weights of the servers that serve, by address. */
-  readonly #advised = new Map<string, number>();
+  readonly #advisedWeights = new Map<string, number>();
   /** Undefined until weights are computed, and while they are copied. */
   #pool: WeightPool | undefined;
-  #copied: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
+  #copiedMessage: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
   #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, hasFixedGroupShares: true };
 
   /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
@@ -38,20 +39,22 @@ export class ServiceWeights {
       table.get(name)?.realServers.get(server)?.config.weight;
     this.#service = service;
     this.#servers = listServers(service, (name, server) => inKernel(name, server) !== 0);
-    this.#listed = addressesOf(this.#servers);
+    this.#serverAddresses = addressesOf(this.#servers);
+    // The advised weight that corresponds to weight 1 in the kernel.
     const unit = advisedWeightUnit(service.spec.scheduler);
     for (const [name, { realServers }] of service.services) {
       for (const [server, { key, isSorry, refuses }] of realServers) {
         const weight = inKernel(name, server) ?? 0;
-        if (weight > 0 && !isSorry && !refuses) this.#advised.set(key.rip, weight * unit);
+        if (weight > 0 && !isSorry && !refuses) this.#advisedWeights.set(key.rip, weight * unit);
       }
     }
     // Advised weights have a mean near 100. If the kernel's are far from that, a ramp has changed them. They then say
     // nothing about the load, and are discarded.
-    const mean = [...this.#advised.values()].reduce((sum, weight) => sum + weight, 0) / this.#advised.size;
-    const isLowered = mean < 0.9 * meanWeight && this.#advised.size === this.#listed.size;
+    const mean =
+      [...this.#advisedWeights.values()].reduce((sum, weight) => sum + weight, 0) / this.#advisedWeights.size;
+    const isLowered = mean < 0.9 * meanWeight && this.#advisedWeights.size === this.#serverAddresses.size;
     const isRamped = isRampedByDirectors(service.spec) && (isLowered || mean > 2 * meanWeight);
-    if (hasOwnRamp(service.spec) && isRamped) this.#advised.clear();
+    if (hasOwnRamp(service.spec) && isRamped) this.#advisedWeights.clear();
   }
 
   get service(): WeightedService {
@@ -63,7 +66,7 @@ export class ServiceWeights {
   }
 
   get hasWeights(): boolean {
-    return this.#advised.size > 0;
+    return this.#advisedWeights.size > 0;
   }
 
   /** A text that changes whenever the reason for the weights does. */
@@ -71,14 +74,14 @@ export class ServiceWeights {
     return [
       this.#pool?.basis?.message,
       this.#pool?.fault?.message,
-      this.#copied?.from,
-      this.#copied?.reason,
+      this.#copiedMessage?.from,
+      this.#copiedMessage?.reason,
     ].join();
   }
 
   /** When another director last sent weights, on the monotonic clock. */
   get copiedAtMs(): number {
-    return this.#copied?.atMs ?? Number.NEGATIVE_INFINITY;
+    return this.#copiedMessage?.atMs ?? Number.NEGATIVE_INFINITY;
   }
 
   /** The weights for the kernel as of the last `publish`. The object keeps its identity while they are the same. */
@@ -95,9 +98,10 @@ export class ServiceWeights {
       service,
       (name, server) => health.services.get(name)?.effective.realServers.get(server)?.config.weight !== 0,
     );
-    this.#listed = addressesOf(this.#servers);
-    for (const address of this.#advised.keys()) if (!this.#listed.has(address)) this.#advised.delete(address);
-    if (this.#pool?.fitsSpec(service.spec) === true) this.#setPoolServers(this.#pool, this.#advised);
+    this.#serverAddresses = addressesOf(this.#servers);
+    for (const address of this.#advisedWeights.keys())
+      if (!this.#serverAddresses.has(address)) this.#advisedWeights.delete(address);
+    if (this.#pool?.fitsSpec(service.spec) === true) this.#setPoolServers(this.#pool, this.#advisedWeights);
     else this.#pool = undefined;
   }
 
@@ -107,21 +111,21 @@ export class ServiceWeights {
   }
 
   compute(nowMs: number): void {
-    this.#copied = undefined;
+    this.#copiedMessage = undefined;
     this.#pool ??= this.#createPool(nowMs);
     this.#pool.tick(nowMs);
     for (const { server, weight, advised } of this.#pool.states()) {
-      if (advised === undefined || !server.isServing) this.#advised.delete(server.address);
-      else this.#advised.set(server.address, weight.advisedWeight ?? meanWeight);
+      if (advised === undefined || !server.isServing) this.#advisedWeights.delete(server.address);
+      else this.#advisedWeights.set(server.address, weight.advisedWeight ?? meanWeight);
     }
   }
 
   copy(message: WeightsMessage, from: IpAddress, atMs: number): void {
     this.#pool = undefined;
-    this.#copied = { ...message, from, atMs };
+    this.#copiedMessage = { ...message, from, atMs };
     for (const [address, weight] of message.weights) {
-      if (weight > 0 && this.#listed.has(address)) this.#advised.set(address, weight);
-      else this.#advised.delete(address);
+      if (weight > 0 && this.#serverAddresses.has(address)) this.#advisedWeights.set(address, weight);
+      else this.#advisedWeights.delete(address);
     }
   }
 
@@ -129,7 +133,9 @@ export class ServiceWeights {
   toMessage(): WeightsMessage | undefined {
     const { isFromLoad, reason } = this.#pool?.advice?.basis ?? {};
     if (isFromLoad === undefined || reason === undefined) return undefined;
-    const weights = this.#servers.map(({ address }) => [address, this.#advised.get(address) ?? 0] as const);
+    const weights = this.#servers.map(
+      ({ address }) => [address, this.#advisedWeights.get(address) ?? 0] as const,
+    );
     const { key, spec } = this.#service;
     return {
       virtualService: key,
@@ -161,8 +167,8 @@ export class ServiceWeights {
   /** @param directors those that count connections for these weights */
   explain(directors: Parameters<typeof explainPool>[1]): WeightsExplanation {
     const explanation = explainPool(this.#pool ?? this.#createPool(0), directors);
-    if (this.#copied === undefined) return explanation;
-    const { from, isFromLoad, reason } = this.#copied;
+    if (this.#copiedMessage === undefined) return explanation;
+    const { from, isFromLoad, reason } = this.#copiedMessage;
     const message = `Weights: ${weightReasons[reason]}. They are copied from the director ${from}, which has the measurements.`;
     const because = `copied from the director ${from}`;
     return {
@@ -178,17 +184,19 @@ export class ServiceWeights {
   /** An advised weight for every server, and the ratio of advised to configured weights. */
   #completeWeights(): { readonly weights: ReadonlyMap<string, number>; readonly scale: number } {
     const weighted = this.#servers.filter(({ startWeight }) => startWeight > 0);
-    const known = weighted.filter(({ address }) => this.#advised.has(address));
+    const serversWithAdvice = weighted.filter(({ address }) => this.#advisedWeights.has(address));
     let advised = 0;
     let configured = 0;
-    for (const { address, startWeight } of known.length > 0 ? known : weighted) {
-      advised += this.#advised.get(address) ?? meanWeight;
+    for (const { address, startWeight } of serversWithAdvice.length > 0 ? serversWithAdvice : weighted) {
+      advised += this.#advisedWeights.get(address) ?? meanWeight;
       configured += startWeight;
     }
     const scale = configured === 0 ? 1 : advised / configured;
-    const factor = known.length > 0 && !isRampedByDirectors(this.#service.spec) ? firstShare * scale : scale;
+    const factor =
+      serversWithAdvice.length > 0 && !isRampedByDirectors(this.#service.spec) ? firstShare * scale : scale;
     const weights = weighted.map(
-      ({ address, startWeight }) => [address, this.#advised.get(address) ?? factor * startWeight] as const,
+      ({ address, startWeight }) =>
+        [address, this.#advisedWeights.get(address) ?? factor * startWeight] as const,
     );
     return { weights: new Map(weights), scale };
   }
@@ -196,7 +204,7 @@ export class ServiceWeights {
   #createPool(nowMs: number): WeightPool {
     const pool = new WeightPool(this.#service.key, this.#service.spec, nowMs);
     // A pool continues with stored weights only if each of its first servers has one.
-    this.#setPoolServers(pool, this.hasWeights ? this.#completeWeights().weights : this.#advised);
+    this.#setPoolServers(pool, this.hasWeights ? this.#completeWeights().weights : this.#advisedWeights);
     return pool;
   }
 
@@ -205,9 +213,10 @@ export class ServiceWeights {
       const weight = stored.get(server.address);
       return { ...server, storedWeight: weight && Math.ceil(weight), isKnown: weight !== undefined };
     });
-    const gone = [...pool.realServerKeys].map((key) => [key, []] as const);
+    // Every RealServer of the pool is first given an empty list, so that those without servers are removed.
+    const clearedLists = [...pool.realServerKeys].map((key) => [key, []] as const);
     const lists = Map.groupBy(servers, ({ realServer }) => realServer);
-    pool.setServersOfMany(new Map<string, Readonly<typeof servers>>([...gone, ...lists]));
+    pool.setServersOfMany(new Map<string, Readonly<typeof servers>>([...clearedLists, ...lists]));
   }
 }
 

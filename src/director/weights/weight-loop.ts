@@ -50,7 +50,7 @@ export class WeightLoop {
   #services = new Map<string, ServiceWeights>();
   #declared: DesiredState | undefined;
   /** The declared state with the present weights; undefined after either has changed. */
-  #advised: DesiredState | undefined;
+  #stateWithWeights: DesiredState | undefined;
   #nowMs = Number.NEGATIVE_INFINITY;
   #clockOffsetMs: number | undefined;
   #summaries = '';
@@ -69,7 +69,7 @@ export class WeightLoop {
   apply(declared: DesiredState, caches?: Caches): DesiredState {
     if (declared !== this.#declared) this.#setDeclared(declared);
     if (this.#services.size === 0) return declared;
-    this.#advised ??= applyAdvisedWeights(
+    this.#stateWithWeights ??= applyAdvisedWeights(
       declared,
       new Map(
         [...this.#services.values()].flatMap(({ service, forKernel }) =>
@@ -78,15 +78,19 @@ export class WeightLoop {
       ),
       caches,
     );
-    return this.#advised;
+    return this.#stateWithWeights;
   }
 
-  /** @param key `namespace/name` of a VirtualService @returns undefined if the configured weights apply */
+  /**
+   * Explains the weights of a VirtualService.
+   * @param key its `namespace/name`
+   * @returns undefined if the configured weights apply
+   */
   explain(key: string): WeightsExplanation | undefined {
     const weights = this.#services.get(key);
     if (weights === undefined) return undefined;
-    const heard = this.#options.running?.peers?.heard('counters').keys() ?? [];
-    const peers = weights.service.reach === 'OnLink' ? [] : [...heard];
+    const countingPeers = this.#options.running?.peers?.heard('counters').keys() ?? [];
+    const peers = weights.service.reach === 'OnLink' ? [] : [...countingPeers];
     return weights.explain([
       { name: thisDirector, failure: this.#failure },
       ...peers.map((name) => ({ name, failure: undefined })),
@@ -109,14 +113,14 @@ export class WeightLoop {
   #setDeclared(declared: DesiredState): void {
     const { host, health, running } = this.#options;
     const { memory } = health.readStats();
-    const known = this.#services;
+    const previousServices = this.#services;
     this.#declared = declared;
-    this.#advised = undefined;
+    this.#stateWithWeights = undefined;
     this.#services = new Map();
     const addresses = new Set<string>();
     for (const service of listWeightedServices(declared)) {
-      known.get(service.key)?.update(service, memory);
-      const weights = known.get(service.key) ?? new ServiceWeights(service, host.state.table);
+      previousServices.get(service.key)?.update(service, memory);
+      const weights = previousServices.get(service.key) ?? new ServiceWeights(service, host.state.table);
       this.#services.set(service.key, weights);
       if (running === undefined ? !weights.hasWeights : !this.#isCopying(weights))
         weights.compute(this.#nextTimeMs());
@@ -139,10 +143,10 @@ export class WeightLoop {
 
   async #tick(): Promise<void> {
     const { health, running } = this.#options;
-    const all = [...this.#services.values()];
+    const allWeights = [...this.#services.values()];
     const nowMs = this.#nextTimeMs();
     const { memory } = health.readStats();
-    for (const weights of all) {
+    for (const weights of allWeights) {
       weights.update(weights.service, memory);
       weights.pool?.setCountersFailure(this.#failure);
       if (!this.#isCopying(weights)) weights.compute(nowMs);
@@ -150,11 +154,11 @@ export class WeightLoop {
       const message = this.#isMaster(weights) ? weights.toMessage() : undefined;
       if (message !== undefined) this.#send(() => encodeWeights(message));
     }
-    const summaries = all.map(({ summary }) => summary).join();
+    const summaries = allWeights.map(({ summary }) => summary).join();
     if (summaries !== this.#summaries) running?.onBasisChange();
     this.#summaries = summaries;
-    if (all.length === 0) return;
-    const counters = await this.#reader.read(all.flatMap(({ pool }) => pool ?? []));
+    if (allWeights.length === 0) return;
+    const counters = await this.#reader.read(allWeights.flatMap(({ pool }) => pool ?? []));
     // Counters are sent only for VIPs that several directors serve. The clients of an on-link VIP all reach its master,
     // so the others have nothing to add.
     const services = counters.services.filter(({ virtualService }) => {
@@ -166,7 +170,7 @@ export class WeightLoop {
 
   #publish(weights: ServiceWeights): void {
     if (!weights.publish()) return;
-    this.#advised = undefined;
+    this.#stateWithWeights = undefined;
     this.#options.running?.onWeights();
   }
 
@@ -187,6 +191,7 @@ export class WeightLoop {
     if (document !== undefined) this.#reader.receiveCounters(from, document);
   }
 
+  /** For routed VIPs, the master is the one director that VRRP elects never to withdraw them. */
   #isMaster({ service: { reach } }: ServiceWeights): boolean {
     const { failover } = this.#options.host;
     return (reach === 'Routed' ? failover?.mustKeepRoutedVips : failover?.isMaster) === true;
@@ -198,8 +203,8 @@ export class WeightLoop {
   }
 
   /**
-   * Returns the wall-clock time, and never the same value twice, because a pool gives a new server its weight only when
-   * the time has advanced.
+   * Returns the wall-clock time, and never the same value twice, because a `WeightPool` gives a new server its weight
+   * only when the time has advanced.
    */
   #nextTimeMs(): number {
     const { clock } = this.#options;

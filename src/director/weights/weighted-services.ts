@@ -16,7 +16,7 @@ export interface WeightedService {
   readonly reach: 'OnLink' | 'Routed' | 'Elsewhere';
 }
 
-/** A server of a pool, before its weight is known. */
+/** A server of a `WeightPool`, which computes the weights of one VirtualService, before its weight is known. */
 export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isKnown'> {
   /** `namespace/name` of its RealServer. */
   readonly realServer: string;
@@ -24,10 +24,10 @@ export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isKnown
 
 export function listWeightedServices(desired: DesiredState): readonly WeightedService[] {
   const { accepted, vips, allocations } = desired;
-  const owned = Map.groupBy(desired.services, ([, { owner, isForProbes }]) =>
+  const servicesByOwner = Map.groupBy(desired.services, ([, { owner, isForProbes }]) =>
     isForProbes === true ? undefined : objectKey(owner),
   );
-  const members = Map.groupBy(accepted.realServers, ({ metadata, spec }) =>
+  const realServersByService = Map.groupBy(accepted.realServers, ({ metadata, spec }) =>
     objectKey({ namespace: metadata.namespace, name: spec.virtualServiceRef?.name ?? '' }),
   );
   const devices = new Map(vips.map(({ vip, device }) => [vip, device]));
@@ -35,18 +35,18 @@ export function listWeightedServices(desired: DesiredState): readonly WeightedSe
   return accepted.virtualServices.flatMap(({ metadata, spec }) => {
     if (!followsLoadWithoutCluster(spec)) return [];
     const key = objectKey(metadata);
-    const services = new Map(owned.get(key));
-    const bound = [...services.values()]
+    const services = new Map(servicesByOwner.get(key));
+    const vipDevices = [...services.values()]
       .flatMap((service) =>
         service.key.kind === 'address' ? [service.key.vip] : (vipsOfMark.get(service.key.mark) ?? []),
       )
       .map((vip) => devices.get(vip));
-    const reach = bound.includes(routedVipDevice)
+    const reach = vipDevices.includes(routedVipDevice)
       ? 'Routed'
-      : bound.includes(undefined)
+      : vipDevices.includes(undefined)
         ? 'Elsewhere'
         : 'OnLink';
-    return [{ key, spec, services, realServers: members.get(key) ?? [], reach }];
+    return [{ key, spec, services, realServers: realServersByService.get(key) ?? [], reach }];
   });
 }
 
@@ -61,6 +61,7 @@ export function listServers(
   const entries = new Map<IpAddress, { readonly owner: string; readonly isServing: boolean }>();
   for (const [service, { realServers: servers }] of services) {
     for (const [name, { key, config, owner, isSorry, refuses }] of servers) {
+      // An entry with `refuses` is no server: the director itself rejects its clients.
       if (isSorry || refuses || entries.get(key.rip)?.isServing === true) continue;
       entries.set(key.rip, { owner: owner.name, isServing: config.weight > 0 && isUp(service, name) });
     }

@@ -57,7 +57,7 @@ describe('fuzzing state files', () => {
     it(name, () => fuzz({ samples: samplesOf(name), mutate: mutateJson, parse }));
 
   const onDisk: Readonly<Record<string, (state: string) => unknown>> = {
-    'last-good.json': (state) => void new LastGoodStore(state, logger, { keepAside: false }).load(),
+    'last-good.json': (state) => void new LastGoodStore(state, logger, { renamesUnreadable: false }).load(),
     'switch/last-good.json': (state) =>
       void new SavedRoutes(path.join(state, 'switch/last-good.json'), {
         logger,

@@ -10,8 +10,8 @@ type Service = Pick<ObservedVirtualService, 'key' | 'config'> & {
 
 /** A service before and after our own operations. Undefined means that it does not exist at that point. */
 export interface TableChange {
-  readonly was: Service | undefined;
-  readonly is: Service | undefined;
+  readonly before: Service | undefined;
+  readonly after: Service | undefined;
 }
 
 /**
@@ -26,17 +26,17 @@ export interface TableChange {
 export function predictTableFingerprint(before: string, changes: Iterable<TableChange>): string | undefined {
   const sum = TableSum.parse(before);
   if (sum === undefined) return undefined;
-  for (const { was, is } of changes) {
-    if ([was, is].some((service) => service !== undefined && !isPredictable(service))) return undefined;
-    const [lineBefore, lineAfter] = [was && formatService(was), is && formatService(is)];
+  for (const { before, after } of changes) {
+    if ([before, after].some((service) => service !== undefined && !isPredictable(service))) return undefined;
+    const [lineBefore, lineAfter] = [before && formatService(before), after && formatService(after)];
     const isSameService = lineBefore === lineAfter;
     // A real server's line is hashed with its service's line, so all their hashes change when that line does.
     const comparableServers = (service: Service | undefined) =>
       isSameService ? service?.realServers : undefined;
-    if (was !== undefined && lineBefore !== undefined)
-      forEachLine(lineBefore, was, comparableServers(is), (a, b) => sum.remove(a, b));
-    if (is !== undefined && lineAfter !== undefined)
-      forEachLine(lineAfter, is, comparableServers(was), (a, b) => sum.add(a, b));
+    if (before !== undefined && lineBefore !== undefined)
+      forEachLine(lineBefore, before, comparableServers(after), (a, b) => sum.remove(a, b));
+    if (after !== undefined && lineAfter !== undefined)
+      forEachLine(lineAfter, after, comparableServers(before), (a, b) => sum.add(a, b));
   }
   return sum.format();
 }

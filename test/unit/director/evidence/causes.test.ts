@@ -15,7 +15,7 @@ for (const [facts, expected] of [
   [{ areRepliesStuck: true }, /^The responses reach this director and do not leave it\./],
   [{ reason: 'ConnectionsRefused', isFiltered: true }, /^The refusals are ICMP errors/],
   [
-    { reason: 'ConnectionsRefused', port: 'closed' },
+    { reason: 'ConnectionsRefused', portProbe: 'closed' },
     /^The director's own connection to that port is refused\. Check /,
   ],
 ] as const)

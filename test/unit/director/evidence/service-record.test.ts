@@ -37,7 +37,7 @@ function run(traffic: Traffic, { seconds = 60, isNat = true } = {}) {
         record.samples.push({ flow: { ...silent, startMs: 1000 * second, ...parts }, server, isNat });
     if (second % 2 === 1) {
       record.expire(1000 * second + 600, () => {});
-      record.evaluate({ servers: 2, responds: true }, 1000 * second + 600);
+      record.evaluate({ serverCount: 2, responds: true }, 1000 * second + 600);
     }
     return [...record.findings.keys()].toSorted().join('');
   });
@@ -204,7 +204,7 @@ describe('the record of a service', () => {
   it('forgets the failures of a server that was taken out of service', () => {
     const { record } = run(() => [lost]);
     record.forgetFailures('a', 60_000);
-    record.evaluate({ servers: 2, responds: true }, 60_000);
+    record.evaluate({ serverCount: 2, responds: true }, 60_000);
     assert.deepEqual([...record.findings.keys()], ['b']);
   });
 
@@ -222,7 +222,7 @@ describe('the record of a service', () => {
       ...(at > 80 ? [from(1, at), from(2, at)] : []),
     ];
     assert.deepEqual(
-      [20, 80, 92].map((seconds) => run(traffic, { seconds }).record.suspects),
+      [20, 80, 92].map((seconds) => run(traffic, { seconds }).record.suspectDestinations),
       [[1], [], [1]],
     );
   });

@@ -21,8 +21,8 @@ function judge(own: Partial<Fitness>, others: readonly Partial<Fitness>[], more:
   const { withdrawn, ...verdict } = decideFitness(facts, decideFitness({ ...facts, nowMs: 0 }));
   return [
     ...(withdrawn === 'All' ? ['all'] : [...withdrawn]).map((what) => `withdraws ${what}`),
-    !verdict.mayKeepRouted && (verdict.canServe ? 'yields routed' : 'yields'),
-    (verdict.unfit ?? verdict.unrouted) && 'unready',
+    !verdict.canBeRoutedMaster && (verdict.canServe ? 'yields routed' : 'yields'),
+    (verdict.unfit ?? verdict.bgpProblem) && 'unready',
   ]
     .filter(Boolean)
     .join(', ');
@@ -37,7 +37,7 @@ it('an isolated director replaces a drained routed master, and no other', () => 
       skewMsOf: () => 0,
       nowMs: 0,
       ...more,
-    }).mayKeepRouted;
+    }).canBeRoutedMaster;
   const drained = { isServing: false, isDrained: true };
   assert.equal(mayKeepRouted({ ...drained, ...master }), true);
   assert.equal(mayKeepRouted(drained), false);
@@ -50,7 +50,7 @@ it('an isolated director replaces a drained routed master, and no other', () => 
 });
 
 describe('a director', () => {
-  const silent = { hasSilent: true };
+  const silent = { hasSilentPeer: true };
   const cases: Record<string, readonly [expected: string, ...Parameters<typeof judge>]> = {
     'without a pod network': ['withdraws all, yields, unready', noNetwork, [master]],
     'that is still the routed master': ['yields, unready', { ...noNetwork, ...master }, [{}]],
@@ -106,7 +106,10 @@ const anyFitness = fc
 it('faults that all running directors share change nothing', () =>
   fc.assert(
     fc.property(anyFitness, fc.boolean(), fc.boolean(), (shared, isMaster, hasSilent) => {
-      assert.equal(judge({ ...shared, isMaster }, [{ ...shared, isMaster: !isMaster }], { hasSilent }), '');
+      assert.equal(
+        judge({ ...shared, isMaster }, [{ ...shared, isMaster: !isMaster }], { hasSilentPeer: hasSilent }),
+        '',
+      );
     }),
   ));
 

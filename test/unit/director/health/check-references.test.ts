@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import type { Logger, ObjectName } from '#base';
 import { probeKey, tlsReferences, type Check } from '#health/pure';
 import { CheckReferences, type ReferenceUse } from '../../../../src/director/health/check-references.ts';
-import { referencesOfCluster } from '../../../../src/director/health/reference-store.ts';
+import { createClusterReferenceStore } from '../../../../src/director/health/reference-store.ts';
 import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { KubeError, type KubeObject, type ResourceType } from '#kube';
 import { probe, specOf } from '../../balancing/health/checks.ts';
@@ -57,7 +57,7 @@ class Rig {
   };
   changes = 0;
   readonly references = new CheckReferences({
-    store: referencesOfCluster({
+    store: createClusterReferenceStore({
       get: ({ kind }: ResourceType, { namespace, name }: ObjectName) => {
         this.asked.push(`${kind} ${namespace}/${name}`);
         const answer = this.answers[kind as 'ConfigMap' | 'Secret'];

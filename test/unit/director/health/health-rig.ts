@@ -61,7 +61,7 @@ export class HealthRig {
       },
       host: new Host({
         client: this.#openClient(),
-        link: rememberingLink(),
+        hostNetwork: rememberingLink(),
         configuration,
         logger,
         readTableFingerprint: () => '',

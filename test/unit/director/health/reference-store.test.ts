@@ -4,13 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { readContent } from '../../../../src/director/health/referenced-object.ts';
-import { referencesOfFolder } from '../../../../src/director/health/reference-store.ts';
+import { createFolderReferenceStore } from '../../../../src/director/health/reference-store.ts';
 import { makeCertificate } from '../../lib/kube/certificates.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'certificates-'));
 after(() => rmSync(root, { recursive: true }));
 
-const store = referencesOfFolder(root);
+const store = createFolderReferenceStore(root);
 const { cert, key } = makeCertificate('client');
 const nothing = new Set<string>();
 

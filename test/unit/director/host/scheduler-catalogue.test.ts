@@ -26,7 +26,7 @@ describe('the catalogue of schedulers', () => {
     const { catalogue, missing, probed } = open();
     assert.deepEqual(catalogue.listUnavailable(['wlc']), [...missing]);
     probed.length = 0;
-    catalogue.forgetMisses();
+    catalogue.forgetUnavailable();
     catalogue.listUnavailable(['wlc']);
     assert.deepEqual(probed, ['wlc']);
     missing.delete('sed');

@@ -10,5 +10,5 @@ test('a new process tells an unplugged interface from an unused one and from an 
   ].map((link) => ({ ...link, isUp: true, hasCarrier: false }));
   const uplinks = links.map(({ name }) => ({ interface: name }));
   const history = extendHistory(noHistory, { links, addresses: [], defaultRoutes: [] }, { uplinks });
-  assert.deepEqual(history.worked, ['unplugged']);
+  assert.deepEqual(history.uplinksThatWorked, ['unplugged']);
 });

@@ -38,7 +38,7 @@ function start(
   const folder = temporaryFolder();
   const [clock, logger, memory] = [new FakeTime(), new RecordingLogger(), rememberingLink()];
   const client = IpvsClient.open({ libc: new FakeKernel().libc });
-  const link = {
+  const hostNetwork = {
     ...memory,
     observeAddresses: () => [ownAddress, ...memory.observeAddresses()],
     setVipLifetime: ignore,
@@ -49,7 +49,7 @@ function start(
     configuration: settings,
     keepalived: 'Wait',
     stateDirectory: folder.path,
-    hostNetwork: link,
+    hostNetwork,
     syncDaemons: { listSyncDaemons: () => [] },
     clock,
   });
@@ -61,7 +61,14 @@ function start(
     locate: ignore,
   };
   const published = [];
-  const host = new Host({ client, link, failover, configuration, logger, readTableFingerprint: () => '' });
+  const host = new Host({
+    client,
+    hostNetwork,
+    failover,
+    configuration,
+    logger,
+    readTableFingerprint: () => '',
+  });
   const agent = new DirectorAgent({
     source,
     host,
@@ -98,7 +105,7 @@ function start(
   };
   /** Leaves the loop idle, so that the next pass has nothing to do. */
   const converge = () => pass().then(pass).then(pass);
-  return { source, link, host, clock, failover, reconcile, pass, converge };
+  return { source, link: hostNetwork, host, clock, failover, reconcile, pass, converge };
 }
 
 describe('a director is fit as routed master', () => {

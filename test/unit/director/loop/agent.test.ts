@@ -112,7 +112,7 @@ class World {
       },
       host: new Host({
         client: this.#client(),
-        link: {
+        hostNetwork: {
           ...fakeLink,
           sysctls: { ...fakeLink.sysctls, apply: () => ({ previous: new Map(), error: this.sysctlFailure }) },
         },

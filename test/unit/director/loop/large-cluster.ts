@@ -102,18 +102,18 @@ export class LargeCluster {
       caches,
       timers: { after: () => ignore },
     };
-    const link = this.#openLink();
+    const hostNetwork = this.#openLink();
     const failover = new Failover({
       ...common,
       configuration: settings,
       keepalived: 'Wait',
-      hostNetwork: link,
+      hostNetwork,
       syncDaemons: { listSyncDaemons: () => [], getTimeouts: () => ({ tcp: 900 }) },
     });
     const host = (this.host = new Host({
       ...common,
       client: this.#openClient(),
-      link,
+      hostNetwork,
       failover,
       readTableFingerprint: () => (this.foreignTable === undefined ? '0' : '1'),
     }));

@@ -25,7 +25,11 @@ interface Run {
 }
 
 /** Scripts that run until the test ends them. */
-function open(settings: object, servers = 2, earlier: { memory?: ScriptMemory; isHolding?: boolean } = {}) {
+function open(
+  settings: object,
+  servers = 2,
+  earlier: { memory?: ScriptMemory; hadVipsAtStart?: boolean } = {},
+) {
   const parsed = parse(settings);
   assert.ok(parsed.ok, JSON.stringify(parsed));
   const time = new FakeTime();
@@ -42,7 +46,7 @@ function open(settings: object, servers = 2, earlier: { memory?: ScriptMemory; i
     timers: time,
     logger,
     start,
-    isHolding: false,
+    hadVipsAtStart: false,
     ...earlier,
     onChange() {},
     saveMemory: (memory) => void (left.memory = structuredClone(memory)),
@@ -194,9 +198,15 @@ const memoryOf = (one: string | null) => ({ instances: {}, results: { one } });
 for (const [what, more, earlier, status, expected] of [
   ['keeps a director out until its first result', {}, {}, 0, [1, 0, 0]],
   ['that starts as failed needs its successes', { initiallyFailed: true }, {}, 0, [1, 1, 0]],
-  ['moves no VIP in a takeover', { initiallyFailed: true }, { isHolding: true }, 0, [0, 0, 0]],
+  ['moves no VIP in a takeover', { initiallyFailed: true }, { hadVipsAtStart: true }, 0, [0, 0, 0]],
   ['stays failed through a restart', {}, { memory: memoryOf('exited') }, 0, [1, 1, 0]],
-  ['keeps its threshold through a restart', {}, { memory: memoryOf(null), isHolding: true }, 1, [0, 0, 1]],
+  [
+    'keeps its threshold through a restart',
+    {},
+    { memory: memoryOf(null), hadVipsAtStart: true },
+    1,
+    [0, 0, 1],
+  ],
 ] as const)
   it(`a tracked script ${what}`, () => {
     const trackedScripts = [{ script: 'one', weight: 0, successThreshold: 2, failureThreshold: 2, ...more }];

@@ -25,7 +25,7 @@ for (const [length, delayMs] of [
         return ['x'.repeat(length)];
       },
       logger: { warn: (message) => assert.fail(message) },
-      failure: 'not saved',
+      failureMessage: 'not saved',
     });
     const pass = async (ms: number): Promise<void> => {
       test.mock.timers.tick(ms);
@@ -53,7 +53,7 @@ it('a flush also waits for a write that becomes due while it waits for another',
     isSame: Object.is,
     format: (state) => [state],
     logger: { warn: assert.fail },
-    failure: 'not saved',
+    failureMessage: 'not saved',
   });
   file.saveSoon('first');
   context.mock.timers.tick(1000);

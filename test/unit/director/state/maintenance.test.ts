@@ -150,7 +150,7 @@ class World {
       },
       host: new Host({
         client: this.#client(),
-        link: this.#link(),
+        hostNetwork: this.#link(),
         configuration,
         logger,
         readTableFingerprint: () => undefined,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Condition } from '#api';
-import { carryConditions } from '../../../../src/director/status/director-report.ts';
+import { keepTransitionTimes } from '../../../../src/director/status/director-report.ts';
 
 function condition(type: string, status: Condition['status'], lastTransitionTime: string): Condition {
   return { type, status, reason: 'Said', message: 'Said.', lastTransitionTime };
@@ -19,7 +19,7 @@ describe('the conditions of a Director', () => {
       condition('DirectorIsolated', 'True', '2026-02-02T00:00:00Z'),
       condition('Programmed', 'True', '2026-02-03T00:00:00Z'),
     ];
-    assert.deepEqual(carryConditions(stored, said, 7), [
+    assert.deepEqual(keepTransitionTimes(stored, said, 7), [
       { ...condition('Programmed', 'True', '2026-01-01T00:00:00Z'), observedGeneration: 7 },
       { ...condition('Ready', 'False', '2026-02-01T00:00:00Z'), observedGeneration: 7 },
       { ...condition('DirectorIsolated', 'True', '2026-02-02T00:00:00Z'), observedGeneration: 7 },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { warnOfSuccessors } from '../../../../src/director/status/successors.ts';
+import { warnOfUnfitPeers } from '../../../../src/director/status/successors.ts';
 
 it('a drain warns only of what a peer cannot serve and this director can', () => {
   const rejections = [
@@ -13,7 +13,7 @@ it('a drain warns only of what a peer cannot serve and this director can', () =>
     isResponding,
     report,
   }));
-  assert.deepEqual(warnOfSuccessors(peers, pass), [
+  assert.deepEqual(warnOfUnfitPeers(peers, pass), [
     'The director 192.0.2.2 cannot serve VirtualService shop/web, so its clients may fail.',
   ]);
 });

@@ -69,7 +69,7 @@ const recorded = [
   service({ kind: 'mark', family: 'IPv4', mark: 16 }, 'rr', 0, [server('10.0.0.7', 0, 'DR', 1)]),
 ];
 const empty = ipvsTableFingerprint(Buffer.from(heading));
-const added = recorded.map((is) => ({ was: undefined, is }));
+const added = recorded.map((after) => ({ before: undefined, after }));
 
 describe('the fingerprint that our own operations lead to', () => {
   it('of a table programmed from nothing is that of what a kernel printed', () => {
@@ -78,14 +78,14 @@ describe('the fingerprint that our own operations lead to', () => {
 
   it('of a table emptied again is that of none', () => {
     const full = predictTableFingerprint(empty, added) ?? '';
-    const removed = recorded.map((was) => ({ was, is: undefined }));
+    const removed = recorded.map((before) => ({ before, after: undefined }));
     assert.equal(predictTableFingerprint(full, removed), empty);
   });
 
   it('cannot be told of a persistent service, whose timeout the kernel prints in ticks', () => {
-    const is = service(address('TCP', '192.0.2.11', 80), 'rr', persistent, []);
-    assert.equal(predictTableFingerprint(empty, [{ was: undefined, is }]), undefined);
-    assert.equal(predictTableFingerprint(empty, [{ was: is, is: undefined }]), undefined);
+    const after = service(address('TCP', '192.0.2.11', 80), 'rr', persistent, []);
+    assert.equal(predictTableFingerprint(empty, [{ before: undefined, after }]), undefined);
+    assert.equal(predictTableFingerprint(empty, [{ before: after, after: undefined }]), undefined);
   });
 
   it('cannot be told from text that is no fingerprint', () => {
@@ -116,12 +116,12 @@ describe('the fingerprint that our own operations lead to', () => {
     fc.assert(
       fc.property(fc.array(state, { minLength: 1, maxLength: 8 }), (states) => {
         let stepwise = empty;
-        let was: ObservedVirtualService | undefined;
-        for (const is of states) {
-          stepwise = predictTableFingerprint(stepwise, [{ was, is }]) ?? '';
-          was = is;
+        let before: ObservedVirtualService | undefined;
+        for (const after of states) {
+          stepwise = predictTableFingerprint(stepwise, [{ before, after }]) ?? '';
+          before = after;
         }
-        assert.equal(stepwise, predictTableFingerprint(empty, [{ was: undefined, is: was }]));
+        assert.equal(stepwise, predictTableFingerprint(empty, [{ before: undefined, after: before }]));
       }),
     );
   });
