@@ -46,7 +46,7 @@ export async function benchmarkScrape({ services, realServers, rounds }: ScrapeO
   provideDirectorMetrics(metrics, { clock, director: () => director, isReady: () => true });
   const endpoint = await openProcessEndpoint({
     listen: { host: parseIpAddress('127.0.0.1'), port: 0 },
-    guard: undefined,
+    security: undefined,
     clock,
     timers: systemTimers,
     logger: new RecordingLogger(),

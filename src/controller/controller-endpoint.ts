@@ -1,6 +1,6 @@
 import {
   openProcessEndpoint,
-  type Endpoint,
+  type HttpEndpoint,
   type HealthCheck,
   type ProcessEndpointOptions,
 } from '#http-server';
@@ -20,7 +20,7 @@ export type ControllerEndpointOptions = Omit<ProcessEndpointOptions, 'liveness' 
 const maxAttemptMs = 180_000;
 
 /** Opens `/healthz`, `/readyz` and `/metrics`. */
-export function openControllerEndpoint(options: ControllerEndpointOptions): Promise<Endpoint> {
+export function openControllerEndpoint(options: ControllerEndpointOptions): Promise<HttpEndpoint> {
   const { controller } = options;
   return openProcessEndpoint({
     ...options,

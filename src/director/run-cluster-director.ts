@@ -1,7 +1,7 @@
 import { defaultFailover } from '#api';
 import { LvsError } from '#base';
 import { connectCluster, countResponses, type ConnectClusterOptions } from '#cluster';
-import { makeEndpointGuard } from '#http-server';
+import { makeEndpointSecurity } from '#http-server';
 import { acquireDirectorLock } from '#restart';
 import { Metrics, clusterMetrics } from '#metrics';
 import { ClusterDirector } from './cluster-director.ts';
@@ -57,7 +57,8 @@ export async function runClusterDirector(givenOptions: RunClusterDirectorOptions
   });
   const lock = await acquireDirectorLock(options);
   const { listen, nodeName } = options;
-  const endpointSecurity = listen && makeEndpointGuard(listen, nodeName, clock, connection.client.transport);
+  const endpointSecurity =
+    listen && makeEndpointSecurity(listen, nodeName, clock, connection.client.transport);
   const director = new ClusterDirector({
     ...options,
     connection,
@@ -73,7 +74,7 @@ export async function runClusterDirector(givenOptions: RunClusterDirectorOptions
       : await openDirectorEndpoint({
           ...options,
           listen,
-          guard: endpointSecurity,
+          security: endpointSecurity,
           metrics,
           director: () => director.active,
           isReady: () => director.isReady,

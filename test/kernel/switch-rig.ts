@@ -283,7 +283,7 @@ export class SwitchRig {
       hasLeft,
       weightOf,
       allocations: this.#withServers(
-        readAllocations(this.#folder, { logger, keepAside: false }),
+        readAllocations(this.#folder, { logger, renamesUnreadable: false }),
         this.#addresses,
       ),
     });

@@ -61,7 +61,7 @@ const files: Readonly<Record<string, { readonly owner: Open; readonly reader?: O
     reader: showStatus,
   },
   'switch/current/places.json': {
-    owner: (state, logger) => readAllocations(state, { logger, keepAside: true }),
+    owner: (state, logger) => readAllocations(state, { logger, renamesUnreadable: true }),
     reader: (stateDirectory, logger) =>
       previewSwitch(path.join(stateDirectory, '../manifests'), { stateDirectory, ownAddresses: [], logger }),
   },

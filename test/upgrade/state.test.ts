@@ -230,7 +230,7 @@ function describeSwitch(release: string): void {
   it('switch: backends keep their numbers and slots', () => {
     using copy = copyScenario(release, 'switch');
     const { problems, logger } = collectProblems();
-    const allocations = readAllocations(copy.state, { logger, keepAside: true });
+    const allocations = readAllocations(copy.state, { logger, renamesUnreadable: true });
     assert.deepEqual(
       [json(allocations.map(({ pool: _derived, ...stored }) => stored)), problems],
       [withoutVersions(copy.read('switch/current/places.json')), []],

@@ -12,5 +12,5 @@ export function readRunningStatus(stateDirectory: string): {
   readonly problem?: string | undefined;
 } {
   if (findDirectorOf(stateDirectory) === undefined) return {};
-  return readStoredFile(join(stateDirectory, 'status.json'), statusFormat, { keepAside: false });
+  return readStoredFile(join(stateDirectory, 'status.json'), statusFormat, { renamesUnreadable: false });
 }

@@ -22,7 +22,7 @@ export async function collectHost(
   { named, packaged }: Readonly<Record<'named' | 'packaged', Paths>>,
 ): Promise<void> {
   const status = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, {
-    keepAside: false,
+    renamesUnreadable: false,
   }).value;
   const runningPaths = readPathsOf(status?.pid);
   const configurationFile = named.config ?? runningPaths.config ?? packaged.config;

@@ -12,7 +12,7 @@ import {
   type ControllerMetrics,
   type NodeSelector,
 } from '#controller';
-import { directorAudience, makeEndpointGuard } from '#http-server';
+import { directorAudience, makeEndpointSecurity } from '#http-server';
 import { systemTimers } from '#kube';
 import { Metrics } from '#metrics';
 import {
@@ -221,7 +221,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
       ? undefined
       : await openControllerEndpoint({
           listen,
-          guard: makeEndpointGuard(listen, hostname(), systemClock, connection.client.transport),
+          security: makeEndpointSecurity(listen, hostname(), systemClock, connection.client.transport),
           clock: systemClock,
           timers: systemTimers,
           logger,

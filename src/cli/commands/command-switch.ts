@@ -1,7 +1,7 @@
 import { hostname, cpus } from 'node:os';
 import type { Logger } from '#base';
 import { connectCluster, type ClusterConnection } from '#cluster';
-import { makeEndpointGuard } from '#http-server';
+import { makeEndpointSecurity } from '#http-server';
 import { systemTimers } from '#kube';
 import { finishHaproxy, openSwitchEndpoint, runSwitch, switchFolderOf, type RunningSwitch } from '#switch';
 import {
@@ -185,7 +185,8 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
     listen &&
     (await openSwitchEndpoint({
       listen,
-      guard: connection && makeEndpointGuard(listen, hostname(), systemClock, connection.client.transport),
+      security:
+        connection && makeEndpointSecurity(listen, hostname(), systemClock, connection.client.transport),
       clock: systemClock,
       timers: systemTimers,
       logger,

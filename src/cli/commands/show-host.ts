@@ -29,7 +29,11 @@ export async function showHost(
   if (namespace !== undefined) throw new UsageError('the status of a host has all namespaces; omit -n');
   const path = join(stateDirectory, 'status.json');
   const { value: storedReport, problem: switchProblem } = readReport(stateDirectory);
-  const { value: status, text = '', problem } = readStoredFile(path, statusFormat, { keepAside: false });
+  const {
+    value: status,
+    text = '',
+    problem,
+  } = readStoredFile(path, statusFormat, { renamesUnreadable: false });
   const problems = [problem, switchProblem].filter((text) => text !== undefined);
   if (status === undefined && storedReport === undefined && problems.length === 0)
     problems.push(

@@ -139,7 +139,7 @@ function describeLive({
 
 function readStatusFile(stateDirectory: string): OverviewParts | undefined {
   const path = join(stateDirectory, 'status.json');
-  const { value: status, problem } = readStoredFile(path, statusFormat, { keepAside: false });
+  const { value: status, problem } = readStoredFile(path, statusFormat, { renamesUnreadable: false });
   if (problem !== undefined)
     return {
       ...emptyParts,

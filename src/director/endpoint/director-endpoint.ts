@@ -2,8 +2,8 @@ import { formatObjectRef, type DirectorConfiguration } from '#api';
 import type { Clock, Logger, Timers } from '#base';
 import {
   openProcessEndpoint,
-  type Endpoint,
-  type EndpointGuard,
+  type HttpEndpoint,
+  type EndpointSecurity,
   type HealthCheck,
   type ListenAddress,
 } from '#http-server';
@@ -26,15 +26,15 @@ export interface DirectorEndpointOptions {
   readonly metrics: DirectorMetrics;
   readonly version: string;
   /** TLS and access control. Without it, the server speaks plain HTTP to anybody. */
-  readonly guard?: EndpointGuard | undefined;
+  readonly security?: EndpointSecurity | undefined;
 }
 
 /** The liveness probe fails, so that Kubernetes restarts the director, if no reconcile has finished for this long. */
 const maxReconcileMs = 60_000;
 
 /** Opens `/healthz`, `/readyz`, `/metrics` and `/v1/counters`. */
-export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<Endpoint> {
-  const { nodeName, director, isReady, metrics, guard } = options;
+export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<HttpEndpoint> {
+  const { nodeName, director, isReady, metrics, security } = options;
   provideDirectorMetrics(metrics, options);
   const readiness = (): readonly HealthCheck[] => [
     { name: 'first-pass', problem: isReady() ? undefined : 'the first full reconcile has not finished yet' },
@@ -43,7 +43,7 @@ export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<
   ];
   return openProcessEndpoint({
     ...options,
-    guard,
+    security,
     liveness: () => [checkReconcileProgress(options)],
     // Only the director's own readiness depends on BGP. A router that probes the readiness of one service uses a static
     // route, and needs no BGP session.

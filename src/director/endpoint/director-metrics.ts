@@ -56,7 +56,7 @@ function provideReconcileMetrics(
   director: DirectorMetricsSource['director'],
 ): void {
   let snapshot: DirectorSnapshot | undefined;
-  metrics.prepare(() => {
+  metrics.beforeScrape(() => {
     snapshot = director()?.snapshot();
   });
   const fromLastReconcile = (value: (reconcile: ReconcileResult) => number) => (): number | undefined =>
@@ -219,7 +219,7 @@ function provideTrafficMetrics(
 ): void {
   let services: readonly LabelledService[] = [];
   let realServers: readonly LabelledRealServer[] = [];
-  metrics.prepare(async () => {
+  metrics.beforeScrape(async () => {
     // If the kernel's counters cannot be read, the other metrics are still reported.
     const traffic = await director()
       ?.readTraffic()

@@ -29,7 +29,7 @@ type HealthMetrics = Metrics<typeof healthMetrics>;
  */
 export function provideHealthMetrics(metrics: HealthMetrics, read: () => HealthStats | undefined): void {
   let stats: HealthStats | undefined;
-  metrics.prepare(() => {
+  metrics.beforeScrape(() => {
     stats = read();
   });
   provideProbes(metrics, () => stats);

@@ -1,4 +1,4 @@
-import type { Clock, Sliced } from '#base';
+import type { Clock, PausableWork } from '#base';
 
 /** The longest time for which other work in the process has to wait. */
 const sliceMs = 4;
@@ -14,7 +14,7 @@ export class EventLoopYield {
   }
 
   /** Runs a generator to its end. Each of its `yield`s marks a point at which other work may run. */
-  async run<Result>(work: Sliced<Result>): Promise<Result> {
+  async run<Result>(work: PausableWork<Result>): Promise<Result> {
     for (;;) {
       const step = work.next();
       if (step.done === true) return step.value;

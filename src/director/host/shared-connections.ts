@@ -1,4 +1,4 @@
-import { isAnyDestination, memoize, type IpAddress } from '#base';
+import { isPlaceholderVip, memoize, type IpAddress } from '#base';
 import type { ProcConnections, VirtualServiceKey } from '#ipvs';
 import { vipsByMark, type DesiredState } from '#plan';
 import type { Host } from './host.ts';
@@ -34,7 +34,7 @@ export class SharedConnections {
       this.#countedMs = Number.NEGATIVE_INFINITY;
     } else if (nowMs - this.#countedMs >= countMs) {
       this.#countedMs = nowMs;
-      const names = this.#listServices(desired, (vip) => vips.has(vip) || isAnyDestination(vip));
+      const names = this.#listServices(desired, (vip) => vips.has(vip) || isPlaceholderVip(vip));
       const { active } = this.#host.traffic.countConnections(names, 'Recent');
       const last = this.#count ?? Number.NaN;
       if (!(Math.abs(active - last) <= minChangeShare * Math.max(active, last))) this.#count = active;

@@ -1,5 +1,13 @@
 import type { AddressPoolResource, DirectorConfiguration, VirtualServiceResource } from '#api';
-import { Caches, cacheSlot, isEqualJson, isSameInputs, runAtOnce, type Clock, type IpAddress } from '#base';
+import {
+  Caches,
+  cacheSlot,
+  isEqualJson,
+  isSameInputs,
+  runToCompletion,
+  type Clock,
+  type IpAddress,
+} from '#base';
 import { beatMs, silentBeats } from '#peers';
 import {
   addProbeServices,
@@ -180,7 +188,7 @@ export class DeclaredState {
       ...rest,
       allocations: isSameInputs(allocations, recoveredAllocations) ? allocations : recoveredAllocations,
     };
-    const { rejections } = runAtOnce(planServices(input, this.#caches));
+    const { rejections } = runToCompletion(planServices(input, this.#caches));
     const hasErrors = rejections.some(({ severity }) => severity === 'error');
     return this.#plan({
       ...input,

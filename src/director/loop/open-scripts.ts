@@ -36,7 +36,7 @@ export function openScripts(
   // The saved state of the scripts counts only if the last director wrote it. An older release may have run hooks in
   // between without saving that. An unreadable status file is left in place here.
   const lastStatus = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, {
-    keepAside: false,
+    renamesUnreadable: false,
   }).value;
   const isCurrent =
     failover?.isRunning === true && (lastStatus === undefined || lastStatus.pid === memory?.pid);

@@ -49,7 +49,10 @@ export class ScriptMemoryFile {
 
   /** @returns undefined unless it was written since the last boot */
   read(): StoredMemory | undefined {
-    const memory = loadStoredFile(this.#path, scriptMemoryFormat, { logger: this.#logger, keepAside: true });
+    const memory = loadStoredFile(this.#path, scriptMemoryFormat, {
+      logger: this.#logger,
+      renamesUnreadable: true,
+    });
     return memory?.bootId === this.#bootId ? memory : undefined;
   }
 

@@ -31,7 +31,7 @@ export function readRouting(
   renamesUnreadable: boolean,
 ): readonly RoutingEntry[] {
   return (
-    loadStoredFile(join(stateDirectory, routingFile), routingFormat, { logger, keepAside: renamesUnreadable })
+    loadStoredFile(join(stateDirectory, routingFile), routingFormat, { logger, renamesUnreadable })
       ?.entries ?? []
   );
 }

@@ -57,14 +57,15 @@ export class LastGoodStore {
   readonly #texts = new WeakMap<Resource, { readonly file: string; readonly text: string }>();
 
   /**
-   * @param options `keepAside` renames an unreadable file to `NAME.unreadable`. A command that only reads passes false.
+   * @param options `renamesUnreadable` renames an unreadable file to `NAME.unreadable`. A command that only reads
+   * passes false.
    */
   constructor(
     stateDirectory: string,
     logger: Pick<Logger, 'warn'>,
     { renamesUnreadable } = { renamesUnreadable: true },
   ) {
-    this.#loadOptions = { logger, keepAside: renamesUnreadable };
+    this.#loadOptions = { logger, renamesUnreadable };
     this.#path = join(stateDirectory, lastGoodFile);
     this.#file = new DebouncedFile({
       path: this.#path,

@@ -204,8 +204,6 @@ function readLedger(
     const resource = lastGood.objects.get(`VirtualService ${owner}`)?.resource;
     return resource?.kind === 'VirtualService' ? requestedAddresses(resource.spec)[index]?.pool : undefined;
   });
-  const { value, text, problem } = readStoredFile(join(directory, ledgerFile), format, {
-    keepAside: renamesUnreadable,
-  });
+  const { value, text, problem } = readStoredFile(join(directory, ledgerFile), format, { renamesUnreadable });
   return { ledger: { ...emptyLedger, ...value }, damage: problem, text };
 }

@@ -29,7 +29,7 @@ export class StatusFile {
     this.#path = join(stateDirectory, 'status.json');
     this.#logger = logger;
     // A damaged or newer file is renamed instead of overwritten.
-    const previous = loadStoredFile(this.#path, statusFormat, { logger, keepAside: true });
+    const previous = loadStoredFile(this.#path, statusFormat, { logger, renamesUnreadable: true });
     this.wasIsolated = previous?.conditions.some(({ reason }) => reason === 'MostServersFail') === true;
   }
 

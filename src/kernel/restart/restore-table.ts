@@ -77,7 +77,7 @@ export async function restoreTable(options: RestoreOptions): Promise<RestoredTab
   const renameUnreadable = (reason: string): RestoredTable => ({
     outcome: 'Unreadable',
     problem: reportUnusable(join(options.stateDirectory, savedTableFile), reason, tableFormat, {
-      keepAside: true,
+      renamesUnreadable: true,
     }),
   });
   let lock: DirectorLock | undefined;

@@ -24,7 +24,7 @@ export function previewSwitch(
   }: { readonly stateDirectory: string; readonly ownAddresses: readonly string[]; readonly logger: Logger },
 ): SwitchPreview {
   const reading = readObjects(folder);
-  const allocations = readAllocations(stateDirectory, { logger, keepAside: false });
+  const allocations = readAllocations(stateDirectory, { logger, renamesUnreadable: false });
   const before = readDescription(stateDirectory);
   const desired = translateFolder({
     ...groupResources(withStandIns(reading)),

@@ -30,7 +30,7 @@ export class SavedRoutes {
   constructor(file: string, { logger, timers }: { readonly logger: Logger; readonly timers: Timers }) {
     this.#timers = timers;
     this.#file = file;
-    const options = { logger, keepAside: true };
+    const options = { logger, renamesUnreadable: true };
     const saved = loadStoredFile(file, savedRoutesFormat, options) ?? [];
     this.#loaded = readSavedObjects(
       file,

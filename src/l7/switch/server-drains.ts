@@ -63,7 +63,7 @@ export class ServerDrains {
     const { stateDirectory, clock, logger } = options;
     this.#options = options;
     this.#file = join(switchFolderOf(stateDirectory), 'drains.json');
-    const saved = loadStoredFile(this.#file, drainsFormat, { logger, keepAside: true }) ?? {};
+    const saved = loadStoredFile(this.#file, drainsFormat, { logger, renamesUnreadable: true }) ?? {};
     this.#drains = new Map(
       Object.entries(saved).map(([server, drain]) => {
         const ageMs = Math.max(0, clock.wallMs() - drain.sinceMs);
@@ -71,7 +71,7 @@ export class ServerDrains {
       }),
     );
     // Servers that were removed while no process was running get the default drain timeout.
-    const servers = readAllocations(stateDirectory, { logger, keepAside: true }).flatMap(
+    const servers = readAllocations(stateDirectory, { logger, renamesUnreadable: true }).flatMap(
       ({ slots }) => slots,
     );
     this.#serving = new Map(

@@ -60,7 +60,10 @@ export class ServerNames {
 
   constructor(options: ServerNamesOptions) {
     this.#options = options;
-    const saved = loadStoredFile(options.file, namesFormat, { logger: options.logger, keepAside: true });
+    const saved = loadStoredFile(options.file, namesFormat, {
+      logger: options.logger,
+      renamesUnreadable: true,
+    });
     for (const { name, addresses } of saved?.names ?? [])
       this.#savedAddresses.set(
         name,

@@ -4,8 +4,8 @@ import {
   isLoopback,
   openEndpoint,
   openProcessEndpoint,
-  type Endpoint,
-  type EndpointGuard,
+  type HttpEndpoint,
+  type EndpointSecurity,
   type HealthCheck,
   type ListenAddress,
 } from '#http-server';
@@ -15,7 +15,7 @@ import { createSwitchMetrics } from './switch-metrics.ts';
 export interface SwitchEndpointOptions {
   readonly listen: ListenAddress;
   /** Authorizes requests for `/metrics` through the API server. Undefined outside a cluster. */
-  readonly guard: EndpointGuard | undefined;
+  readonly security: EndpointSecurity | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -30,14 +30,14 @@ export interface SwitchEndpointOptions {
  * it serves the routes. Neither depends on any application. `/metrics` is available to programs on this host and, in a
  * cluster, to clients with permission to read it.
  */
-export function openSwitchEndpoint(options: SwitchEndpointOptions): Promise<Endpoint> {
-  const { running, listen, guard } = options;
+export function openSwitchEndpoint(options: SwitchEndpointOptions): Promise<HttpEndpoint> {
+  const { running, listen, security } = options;
   const check = (name: string, isFine: boolean | undefined, problem: string): readonly HealthCheck[] => [
     { name, problem: isFine === true ? undefined : problem },
   ];
   const liveness = () => check('configuration', running()?.isConfigured, 'the routes have not been read yet');
   const readiness = () => check('haproxy', running()?.isReady, 'HAProxy does not serve the routes yet');
-  if (guard !== undefined || isLoopback(listen)) {
+  if (security !== undefined || isLoopback(listen)) {
     const metrics = createSwitchMetrics(
       async () => running()?.report(),
       () => running()?.resyncWrites,

@@ -12,7 +12,7 @@ export function createSwitchMetrics(
 ): SwitchMetrics {
   const metrics = new Metrics(ownMetrics);
   let report: SwitchReport | undefined;
-  metrics.prepare(async () => {
+  metrics.beforeScrape(async () => {
     report = await read();
   });
   const listeners = () => report?.listeners ?? [];

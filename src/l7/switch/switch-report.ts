@@ -207,5 +207,5 @@ export function readReport(
   stateDirectory: string,
   { keepAside } = { keepAside: false },
 ): StoredFile<SwitchReport> {
-  return readStoredFile(fileOf(stateDirectory), reportFormat, { keepAside });
+  return readStoredFile(fileOf(stateDirectory), reportFormat, { renamesUnreadable: keepAside });
 }

@@ -4,12 +4,15 @@ import { isSameList } from './same.ts';
 
 type Inputs = Readonly<Record<string, unknown>>;
 
-/** Names a place in `Caches`, and fixes the type of its value. It holds nothing itself. */
+/** A typed key for one value in `Caches`. It holds nothing itself. */
 export interface CacheSlot<in out Value> {
   readonly isEqual: (a: Value, b: Value) => boolean;
 }
 
-/** Call it once for each use, at the top level of a module. @param isEqual for `Caches.keep` */
+/**
+ * Creates a key for `Caches.slot` or `Caches.keep`. Call it once for each use, at the top level of a module.
+ * @param isEqual how `Caches.keep` compares a new value with the last one
+ */
 export function cacheSlot<Value extends object>(
   isEqual: (a: Value, b: Value) => boolean = isSameInputs,
 ): CacheSlot<Value> {
@@ -41,17 +44,23 @@ export class Caches {
     if (origin !== undefined) for (const [owner, slot] of origin.#slots) this.#slots.set(owner, { ...slot });
   }
 
-  /** The place where a step keeps its last state. The step must replace that state, and never change it. */
+  /**
+   * Returns the place where a computation keeps its last state. The caller must replace that state, and never change
+   * it.
+   */
   slot<State>(name: CacheSlot<State>): { last: State | undefined } {
     return this.#slotOf(name);
   }
 
-  #slotOf<State>(step: object): { last: State | undefined } {
-    if (!this.#slots.has(step)) this.#slots.set(step, { last: undefined });
-    return this.#slots.get(step) as { last: State | undefined };
+  #slotOf<State>(cacheKey: object): { last: State | undefined } {
+    if (!this.#slots.has(cacheKey)) this.#slots.set(cacheKey, { last: undefined });
+    return this.#slots.get(cacheKey) as { last: State | undefined };
   }
 
-  /** Returns the last result for this subject if every input is the same. It lives as long as the subject. */
+  /**
+   * Calls `compute`, or returns its last result for this subject if every input is the same. The result is kept as long
+   * as the subject lives.
+   */
   memo<Subject extends object, In extends object, Result>(
     compute: (subject: Subject, inputs: In, caches: Caches) => Result,
     subject: Subject,
@@ -66,7 +75,7 @@ export class Caches {
     return result;
   }
 
-  /** Returns the last value of a step if the new one equals it, so that later steps recognise it by identity. */
+  /** Returns the last value in a slot if the new one equals it, so that later computations recognise it by identity. */
   keep<Value>(name: CacheSlot<Value>, value: NoInfer<Value>): Value {
     const slot = this.slot(name);
     if (slot.last === undefined || !name.isEqual(slot.last, value)) slot.last = value;
@@ -124,9 +133,9 @@ export class Caches {
   ): ReadonlyMap<Name, Item> {
     return this.#foldEdits(entriesOf, map, (forEach, last: ReadonlyMap<Name, Item> = emptyMap) => {
       const items = new Map<Name, Item | undefined>();
-      forEach((_key, was, is) => {
-        for (const [name] of listOf(entriesOf, was)) if (!items.has(name)) items.set(name, undefined);
-        for (const [name, item] of listOf(entriesOf, is)) items.set(name, item);
+      forEach((_key, oldValue, newValue) => {
+        for (const [name] of listOf(entriesOf, oldValue)) if (!items.has(name)) items.set(name, undefined);
+        for (const [name, item] of listOf(entriesOf, newValue)) items.set(name, item);
       });
       return withEdits(last, items);
     });
@@ -134,7 +143,7 @@ export class Caches {
 
   /**
    * Returns the set of the names that any value of the map has, as a map from each name to itself. It counts
-   * references, so that a name goes with its last value.
+   * references, so that a name is removed together with the last value that has it.
    */
   tally<Value, Name>(
     namesOf: (value: Value) => Iterable<Name>,
@@ -144,14 +153,14 @@ export class Caches {
     return this.#foldEdits(namesOf, map, (forEach, last: Tally = { counts: emptyMap, names: emptyMap }) => {
       const counts = new Map<Name, number | undefined>();
       const names = new Map<Name, Name | undefined>();
-      const add = (name: Name, step: number): void => {
-        const count = ((counts.has(name) ? counts : last.counts).get(name) ?? 0) + step;
+      const add = (name: Name, delta: number): void => {
+        const count = ((counts.has(name) ? counts : last.counts).get(name) ?? 0) + delta;
         counts.set(name, count === 0 ? undefined : count);
         names.set(name, count === 0 ? undefined : name);
       };
-      forEach((_key, was, is) => {
-        for (const name of listOf(namesOf, was)) add(name, -1);
-        for (const name of listOf(namesOf, is)) add(name, 1);
+      forEach((_key, oldValue, newValue) => {
+        for (const name of listOf(namesOf, oldValue)) add(name, -1);
+        for (const name of listOf(namesOf, newValue)) add(name, 1);
       });
       return { counts: withEdits(last.counts, counts), names: withEdits(last.names, names) };
     }).names;
@@ -170,11 +179,11 @@ export class Caches {
         if (keys === undefined) sets.set(name, (keys = new Set(lists.get(name) ?? last.get(name))));
         return keys;
       };
-      forEach((key, was, is) => {
+      forEach((key, oldValue, newValue) => {
         // Most names, such as the address of a pod, have only this key. They share one list to save memory.
         const onlyThisKey = [key];
-        const removedNames = new Set(listOf(namesOf, was));
-        for (const name of new Set(listOf(namesOf, is))) {
+        const removedNames = new Set(listOf(namesOf, oldValue));
+        for (const name of new Set(listOf(namesOf, newValue))) {
           if (removedNames.delete(name)) continue;
           if (lists.has(name) || last.has(name)) keysOf(name).add(key);
           else lists.set(name, onlyThisKey);
@@ -194,16 +203,16 @@ export class Caches {
     return this.#foldEdits(nameOf, map, (forEach, last: ReadonlyMap<string, readonly Value[]> = emptyMap) => {
       const groups = new Map<string, Value[] | undefined>();
       const replacements = new Map<Value, Value | []>();
-      forEach((_key, was, is) => {
-        const [from, to] = [was && nameOf(was), is && nameOf(is)];
+      forEach((_key, oldValue, newValue) => {
+        const [from, to] = [oldValue && nameOf(oldValue), newValue && nameOf(newValue)];
         for (const name of [from, to])
           if (name !== undefined && !groups.has(name)) groups.set(name, [...(last.get(name) ?? [])]);
-        if (was !== undefined) replacements.set(was, from === to ? (is ?? []) : []);
-        if (is !== undefined && to !== undefined && to !== from) groups.get(to)?.push(is);
+        if (oldValue !== undefined) replacements.set(oldValue, from === to ? (newValue ?? []) : []);
+        if (newValue !== undefined && to !== undefined && to !== from) groups.get(to)?.push(newValue);
       });
       groups.forEach((values = [], name) => {
-        const kept = values.flatMap((value) => replacements.get(value) ?? value);
-        groups.set(name, kept.length === 0 ? undefined : kept.slice());
+        const updatedValues = values.flatMap((value) => replacements.get(value) ?? value);
+        groups.set(name, updatedValues.length === 0 ? undefined : updatedValues.slice());
       });
       return withEdits<string, readonly Value[]>(last, groups);
     });
@@ -215,41 +224,43 @@ export class Caches {
       value === undefined ? 0 : Number(count(value, key));
     return this.#foldEdits(count, map, (forEach, last: number = 0) => {
       let sum = last;
-      forEach((key, was, is) => (sum += countOf(is, key) - countOf(was, key)));
+      forEach((key, oldValue, newValue) => (sum += countOf(newValue, key) - countOf(oldValue, key)));
       return sum;
     });
   }
 
-  // Updates the last result of a step from the edits that the map has had since the last call.
+  // Updates the last result of a computation from the edits that the map has had since the last call.
   #foldEdits<Key, Value, Result>(
-    step: object,
+    cacheKey: object,
     map: ReadonlyMap<Key, Value>,
     update: (forEach: (visit: EditVisitor<Key, Value>) => void, last: Result | undefined) => Result,
   ): Result {
-    const slot = this.#slotOf<{ map: ReadonlyMap<Key, Value>; result: Result }>(step);
+    const slot = this.#slotOf<{ map: ReadonlyMap<Key, Value>; result: Result }>(cacheKey);
     if (slot.last?.map === map) return slot.last.result;
     const forEach = (visit: EditVisitor<Key, Value>): void =>
-      forEachEdit(slot.last?.map, map, (key, was, is) => {
+      forEachEdit(slot.last?.map, map, (key, oldValue, newValue) => {
         this.visits.count++;
-        visit(key, was, is);
+        visit(key, oldValue, newValue);
       });
     return (slot.last = { map, result: update(forEach, slot.last?.result) }).result;
   }
 
   #derive<Key, Result>(
-    step: object,
+    cacheKey: object,
     maps: readonly ReadonlyMap<Key, unknown>[],
     inputs: object,
     compute: (key: Key, last: Result | undefined) => Result | undefined,
   ): ReadonlyMap<Key, Result> {
-    const slot = this.#slotOf<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(step);
+    const slot = this.#slotOf<{ maps: typeof maps; inputs: object; result: ReadonlyMap<Key, Result> }>(
+      cacheKey,
+    );
     const { last } = slot;
     const hasSameInputs = last === undefined || isSameInputs(last.inputs, inputs);
     if (last !== undefined && hasSameInputs && isSameList(last.maps, maps)) return last.result;
     const edits = new Map<Key, Result | undefined>();
     const visit = (key: Key) => edits.has(key) || edits.set(key, compute(key, last?.result.get(key)));
-    maps.forEach((map, at) => {
-      forEachEdit(last?.maps[at], map, visit);
+    maps.forEach((map, mapIndex) => {
+      forEachEdit(last?.maps[mapIndex], map, visit);
       if (!hasSameInputs) for (const key of map.keys()) visit(key);
     });
     this.visits.count += edits.size;

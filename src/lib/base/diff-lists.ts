@@ -24,7 +24,7 @@ export function cutCommonEnds<Element>(
 ): readonly [readonly Element[], readonly Element[]] {
   const shortest = Math.min(before.length, after.length);
   let [head, tail] = [0, 0];
-  // See `isSameList` for why this is faster than `===`.
+  // `Object.is` compares only the references, and so is faster here than `===`. See `isSameList`.
   while (head < shortest && Object.is(before[head], after[head])) head++;
   while (
     head + tail < shortest &&

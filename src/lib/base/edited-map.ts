@@ -17,7 +17,11 @@ export interface Edit<Key, Value> {
   readonly newValue: Value | undefined;
 }
 
-export type EditVisitor<Key, Value> = (key: Key, was: Value | undefined, is: Value | undefined) => unknown;
+export type EditVisitor<Key, Value> = (
+  key: Key,
+  oldValue: Value | undefined,
+  newValue: Value | undefined,
+) => unknown;
 
 export const emptyMap: ReadonlyMap<never, never> = new Map<never, never>();
 
@@ -32,7 +36,7 @@ export function withEdits<Key, Value>(
 ): ReadonlyMap<Key, Value> {
   if ([...edits.keys()].every((key) => map.get(key) === edits.get(key))) return map;
   // `keyOrder` never shrinks, so a map that has lost most of its keys is built anew instead of edited.
-  if (isEdited(map) && map.keyOrder.keys.length <= 2 * (map.size + edits.size) + pageSize)
+  if (isEditedMap(map) && map.keyOrder.keys.length <= 2 * (map.size + edits.size) + pageSize)
     return map.with(edits);
   if (map.size + edits.size > maxCopiedSize)
     return new EditedMap<Key, Value>({ keys: [], positions: new Map() }, [], 0).with(map).with(edits);
@@ -41,12 +45,18 @@ export function withEdits<Key, Value>(
   return copy;
 }
 
-/** Returns an empty map that shares the index of this one's keys, for values that most of those keys will have. */
+/**
+ * Returns an empty map that shares the key order of the given map. That saves memory if it is going to get values for
+ * most of the same keys.
+ */
 export function emptyLike<Key, Value>(map: ReadonlyMap<Key, unknown> | undefined): ReadonlyMap<Key, Value> {
-  return isEdited(map) ? new EditedMap<Key, Value>(map.keyOrder, [], 0) : emptyMap;
+  return isEditedMap(map) ? new EditedMap<Key, Value>(map.keyOrder, [], 0) : emptyMap;
 }
 
-/** Returns the keys whose values differ by identity. Unless `withEdits` relates the maps, it compares all keys. */
+/**
+ * Returns the keys whose values differ by identity. It compares all keys, unless one map was derived from the other by
+ * `withEdits`.
+ */
 export function listEdits<Key, Value>(
   before: ReadonlyMap<Key, Value> | undefined,
   after: ReadonlyMap<Key, Value>,
@@ -63,43 +73,46 @@ export function forEachEdit<Key, Value>(
   visit: EditVisitor<Key, Value>,
 ): void {
   if (before === after) return;
-  const compare = (key: Key, was: Value | undefined, is: Value | undefined): void => {
-    if (!Object.is(was, is)) visit(key, was, is);
+  const compare = (key: Key, oldValue: Value | undefined, newValue: Value | undefined): void => {
+    if (!Object.is(oldValue, newValue)) visit(key, oldValue, newValue);
   };
-  if (!isEdited(before) || !isEdited(after) || before.keyOrder !== after.keyOrder) {
-    after.forEach((is, key) => compare(key, before?.get(key), is));
-    before?.forEach((was, key) => after.has(key) || compare(key, was, undefined));
+  if (!isEditedMap(before) || !isEditedMap(after) || before.keyOrder !== after.keyOrder) {
+    after.forEach((newValue, key) => compare(key, before?.get(key), newValue));
+    before?.forEach((oldValue, key) => after.has(key) || compare(key, oldValue, undefined));
     return;
   }
   const { keys } = after.keyOrder;
   for (let pageNumber = 0; pageNumber * pageSize < keys.length; pageNumber++) {
-    const old = before.pages[pageNumber];
+    const oldPage = before.pages[pageNumber];
     const page = after.pages[pageNumber];
-    if (Object.is(old, page)) continue;
+    if (Object.is(oldPage, page)) continue;
     for (let index = 0; index < pageSize; index++)
-      compare(keys[pageNumber * pageSize + index] as Key, old?.[index], page?.[index]);
+      compare(keys[pageNumber * pageSize + index] as Key, oldPage?.[index], page?.[index]);
   }
 }
 
 /** Whether two maps with the same keys have them in the same order. `listEdits` does not report a changed order. */
 export function haveSameOrder<Key>(a: ReadonlyMap<Key, unknown>, b: ReadonlyMap<Key, unknown>): boolean {
-  if (isEdited(a) && isEdited(b) && a.keyOrder === b.keyOrder) return true;
+  if (isEditedMap(a) && isEditedMap(b) && a.keyOrder === b.keyOrder) return true;
   const keys = [...b.keys()];
   return [...a.keys()].every((key, position) => key === keys[position]);
 }
 
-/** Sorts keys of a map into its order. */
+/** Returns the keys of `keys`, in the order that they have in `map`. */
 export function inOrderOf<Key>(
   map: ReadonlyMap<Key, unknown>,
   keys: ReadonlyMap<Key, unknown>,
 ): readonly Key[] {
   if (keys.size === 0) return [];
-  if (!isEdited(map)) return [...map.keys()].filter((key) => keys.has(key));
+  if (!isEditedMap(map)) return [...map.keys()].filter((key) => keys.has(key));
   const { positions } = map.keyOrder;
   return [...keys.keys()].toSorted((a, b) => (positions.get(a) ?? 0) - (positions.get(b) ?? 0));
 }
 
-/** What all related maps share. It only grows, so a position means the same key in each of them. */
+/**
+ * The keys that a map shares with all maps that are derived from it. It only grows, so a position means the same key in
+ * each of them.
+ */
 interface KeyOrder<Key> {
   readonly keys: Key[];
   readonly positions: Map<Key, number>;
@@ -107,7 +120,7 @@ interface KeyOrder<Key> {
 
 type Page<Value> = (Value | undefined)[] | undefined;
 
-function isEdited<Key, Value>(map: ReadonlyMap<Key, Value> | undefined): map is EditedMap<Key, Value> {
+function isEditedMap<Key, Value>(map: ReadonlyMap<Key, Value> | undefined): map is EditedMap<Key, Value> {
   return map instanceof EditedMap;
 }
 
@@ -128,15 +141,15 @@ class EditedMap<Key, Value> implements ReadonlyMap<Key, Value> {
     let { size } = this;
     edits.forEach((value, key) => {
       let position = positions.get(key);
-      const was = position === undefined ? undefined : this.#valueAt(position);
-      if (was === value) return;
+      const oldValue = position === undefined ? undefined : this.#valueAt(position);
+      if (oldValue === value) return;
       if (position === undefined) positions.set(key, (position = keys.push(key) - 1));
       const pageNumber = Math.floor(position / pageSize);
       let page = pages[pageNumber];
       if (page === undefined || page === this.pages[pageNumber])
         page = pages[pageNumber] = page?.slice() ?? [];
       page[position % pageSize] = value;
-      size += Number(was === undefined) - Number(value === undefined);
+      size += Number(oldValue === undefined) - Number(value === undefined);
     });
     return new EditedMap(this.keyOrder, pages, size);
   }

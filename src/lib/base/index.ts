@@ -47,11 +47,11 @@ export { objectKey, parseObjectKey, type ObjectKey, type ObjectName } from './ob
 export type { Problem } from './problem.ts';
 export { isSameList, isSameMap } from './same.ts';
 export { compareText, formatCount, formatNumber } from './text.ts';
-export { runAtOnce, type Sliced } from './sliced.ts';
+export { runToCompletion, type PausableWork } from './pausable-work.ts';
 export {
-  anyDestination,
+  placeholderVip,
   containsNetwork,
-  isAnyDestination,
+  isPlaceholderVip,
   mergeNetworks,
   networkOfHost,
   networksOfRange,

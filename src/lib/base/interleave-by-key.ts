@@ -7,7 +7,7 @@ export function interleaveByKey<Item>(
   keyOf: (item: Item) => unknown,
 ): readonly Item[] {
   return [...Map.groupBy(items, keyOf).values()]
-    .flatMap((group) => group.map((item, turn) => ({ item, turn })))
+    .flatMap((group) => group.map((item, indexInGroup) => ({ item, turn: indexInGroup })))
     .toSorted((a, b) => a.turn - b.turn)
     .map(({ item }) => item);
 }

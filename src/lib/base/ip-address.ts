@@ -160,8 +160,8 @@ export function formatCidr(cidr: Cidr): string {
 export function maskAddress(ip: IpAddress, prefixLength: number): IpAddress {
   const bytes = ipToBytes(ip);
   for (let i = 0; i < bytes.length; i++) {
-    const keep = Math.min(8, Math.max(0, prefixLength - i * 8));
-    bytes[i] = (bytes[i] ?? 0) & (0xff << (8 - keep)) & 0xff;
+    const keptBits = Math.min(8, Math.max(0, prefixLength - i * 8));
+    bytes[i] = (bytes[i] ?? 0) & (0xff << (8 - keptBits)) & 0xff;
   }
   return ipFromBytes(bytes);
 }
@@ -170,8 +170,8 @@ export function isInCidr(ip: IpAddress, cidr: Cidr): boolean {
   if (ipFamily(ip) !== ipFamily(cidr.address)) return false;
   const a = ipToBytes(ip);
   const b = ipToBytes(cidr.address);
-  for (let i = 0, left = cidr.prefixLength; left > 0; i++, left -= 8) {
-    const mask = left >= 8 ? 0xff : (0xff << (8 - left)) & 0xff;
+  for (let i = 0, bitsLeft = cidr.prefixLength; bitsLeft > 0; i++, bitsLeft -= 8) {
+    const mask = bitsLeft >= 8 ? 0xff : (0xff << (8 - bitsLeft)) & 0xff;
     if ((((a[i] ?? 0) ^ (b[i] ?? 0)) & mask) !== 0) return false;
   }
   return true;
@@ -227,9 +227,9 @@ function isIpv4Mapped(bytes: Uint8Array): boolean {
 /** @param text an address that `isIP` has already identified as IPv6. */
 function parseIpv6Bytes(text: string): Uint8Array {
   const bytes = new Uint8Array(16);
-  const gap = text.indexOf('::');
-  const head = parseIpv6Groups(gap < 0 ? text : text.slice(0, gap));
-  const tail = gap < 0 ? [] : parseIpv6Groups(text.slice(gap + 2));
+  const doubleColon = text.indexOf('::');
+  const head = parseIpv6Groups(doubleColon < 0 ? text : text.slice(0, doubleColon));
+  const tail = doubleColon < 0 ? [] : parseIpv6Groups(text.slice(doubleColon + 2));
   bytes.set(head, 0);
   bytes.set(tail, 16 - tail.length);
   return bytes;

@@ -60,10 +60,10 @@ export function keepEqualItems<Item>(
   while (head < shortest && isEqual(before[head], after[head])) head++;
   if (head === before.length && head === after.length) return before;
   while (head + tail < shortest && isEqual(before.at(-1 - tail), after.at(-1 - tail))) tail++;
-  const known = Map.groupBy(before.slice(head, before.length - tail), keyOf);
+  const oldItemsByKey = Map.groupBy(before.slice(head, before.length - tail), keyOf);
   const middle = after
     .slice(head, after.length - tail)
-    .map((item) => known.get(keyOf(item))?.find((old) => isEqual(old, item)) ?? item);
+    .map((item) => oldItemsByKey.get(keyOf(item))?.find((old) => isEqual(old, item)) ?? item);
   return before.slice(0, head).concat(middle, before.slice(before.length - tail));
 }
 

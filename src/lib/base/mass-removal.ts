@@ -1,7 +1,7 @@
 /**
  * Decides whether to trust a list that lacks most of the known entries. A half-copied folder, an API server with an
- * empty cache or a partly restored backup looks just like the removal of nearly everything. The removal is confirmed by
- * a second complete list, requested later, that lacks the same entries or fewer.
+ * empty cache or a partly restored backup looks just like the removal of nearly everything. Such a removal is held
+ * (postponed) until a second complete list, requested later, lacks the same entries or fewer.
  */
 
 /** A mass removal removes both more than `fraction` of the entries and more than `entries` at once. */
@@ -15,7 +15,7 @@ export interface RemovalLimits {
 export const defaultRemovalLimits: RemovalLimits = { fraction: 0.5, entries: 10, confirmMs: 5000 };
 
 /** One complete list, compared with what was known before. All times are on the same monotonic clock. */
-export interface ListedRemoval {
+export interface ListComparison {
   /** Known keys that the list lacks. */
   readonly removed: ReadonlySet<string>;
   readonly knownCount: number;
@@ -40,7 +40,7 @@ export interface HeldRemoval {
  * other entries restarts the wait, since two lists that contradict each other prove nothing.
  */
 export function evaluateRemoval(
-  list: ListedRemoval,
+  list: ListComparison,
   held: HeldRemoval | undefined,
   limits: RemovalLimits = defaultRemovalLimits,
 ): HeldRemoval | undefined {
@@ -50,7 +50,7 @@ export function evaluateRemoval(
   return list.requestedMs >= held.confirmableMs ? undefined : held;
 }
 
-function isMassRemoval(list: ListedRemoval, { fraction, entries }: RemovalLimits): boolean {
+function isMassRemoval(list: ListComparison, { fraction, entries }: RemovalLimits): boolean {
   const { removed, knownCount, listedCount, isExpected = false } = list;
   if (listedCount === 0) return knownCount > 0 || isExpected;
   return removed.size > entries && removed.size > knownCount * fraction;

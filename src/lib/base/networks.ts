@@ -14,10 +14,10 @@ import {
  * The placeholder for the VIP of a service that intercepts destination networks and so has none. No real VIP can be an
  * unspecified address.
  */
-export const anyDestination = { IPv4: '0.0.0.0' as IpAddress, IPv6: '::' as IpAddress } as const;
+export const placeholderVip = { IPv4: '0.0.0.0' as IpAddress, IPv6: '::' as IpAddress } as const;
 
-export function isAnyDestination(ip: IpAddress): boolean {
-  return ip === anyDestination[ipFamily(ip)];
+export function isPlaceholderVip(ip: IpAddress): boolean {
+  return ip === placeholderVip[ipFamily(ip)];
 }
 
 export function networkOfHost(address: IpAddress): Cidr {

@@ -1,6 +1,6 @@
 /**
- * Whether two lists hold identical objects. Values are never mutated, so identity implies equality.
- * `Object.is` compares two addresses, while `===` also reads each object, which misses the cache in a long list.
+ * Whether two lists hold identical objects. Values are never mutated, so identity implies equality. `Object.is`
+ * compares only two references, while `===` also reads each object, which causes CPU cache misses in a long list.
  */
 export function isSameList<Element>(
   a: readonly Element[] | undefined,

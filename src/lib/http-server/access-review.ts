@@ -23,7 +23,10 @@ const deniedTtlMs = 10_000;
 const maxTokenLength = 16 * 1024;
 /** Allowed and denied decisions have separate caches of this size, so a flood of bad tokens cannot evict valid ones. */
 const maxCachedDecisions = 256;
-/** The limits of concurrent reviews: in total, for unknown tokens, and for the unknown tokens of one client. */
+/**
+ * The limits of concurrent reviews: in total, for unknown tokens (those that were not allowed before), and for the
+ * unknown tokens of one client.
+ */
 const maxReviews = 48;
 const maxUnknownReviews = 32;
 const maxUnknownPerClient = 2;
@@ -52,7 +55,7 @@ export class AccessReview {
   readonly #denied = new Map<string, CachedDecision>();
   readonly #running = new Map<string, Promise<AccessDecision>>();
   /** Running reviews by client. */
-  readonly #runningOf = new Map<string, number>();
+  readonly #runningByClient = new Map<string, number>();
   readonly #unknownTokens = new RateLimit(unknownTokenRate);
   #lastFailure = '';
 
@@ -71,27 +74,27 @@ export class AccessReview {
     if (token === '' || token.length > maxTokenLength) return 'unauthenticated';
     const key = `${createHash('sha256').update(token).digest('base64')} ${path}`;
     const nowMs = this.#options.clock.monotonicMs();
-    const wasAllowed = this.#allowed.get(key);
-    const cached = wasAllowed ?? this.#denied.get(key);
+    const allowedEntry = this.#allowed.get(key);
+    const cached = allowedEntry ?? this.#denied.get(key);
     if (cached !== undefined && nowMs < cached.untilMs) return cached.decision;
     const running = this.#running.get(key);
     if (running !== undefined) return running;
-    if (wasAllowed === undefined && !this.#mayReview(client, nowMs)) return 'unavailable';
+    if (allowedEntry === undefined && !this.#mayReviewUnknownToken(client, nowMs)) return 'unavailable';
     if (this.#running.size >= maxReviews) return 'unavailable';
-    this.#runningOf.set(client, (this.#runningOf.get(client) ?? 0) + 1);
+    this.#runningByClient.set(client, (this.#runningByClient.get(client) ?? 0) + 1);
     const review = this.#review(key, token, path).finally(() => {
       this.#running.delete(key);
-      const left = (this.#runningOf.get(client) ?? 1) - 1;
-      if (left === 0) this.#runningOf.delete(client);
-      else this.#runningOf.set(client, left);
+      const remainingCount = (this.#runningByClient.get(client) ?? 1) - 1;
+      if (remainingCount === 0) this.#runningByClient.delete(client);
+      else this.#runningByClient.set(client, remainingCount);
     });
     this.#running.set(key, review);
     return review;
   }
 
-  #mayReview(client: string, nowMs: number): boolean {
+  #mayReviewUnknownToken(client: string, nowMs: number): boolean {
     if (this.#running.size >= maxUnknownReviews) return false;
-    if ((this.#runningOf.get(client) ?? 0) >= maxUnknownPerClient) return false;
+    if ((this.#runningByClient.get(client) ?? 0) >= maxUnknownPerClient) return false;
     return this.#unknownTokens.take(client, nowMs);
   }
 

@@ -11,39 +11,40 @@ const maxConnections = 128;
  * restart this process.
  */
 export class ConnectionBudget {
-  readonly #open = new Map<string, Set<Socket>>();
+  readonly #socketsByClient = new Map<string, Set<Socket>>();
   #count = 0;
 
-  take(socket: Socket): void {
+  admit(socket: Socket): void {
     const client = clientOf(socket.remoteAddress);
-    const sockets = this.#open.get(client) ?? new Set();
+    const sockets = this.#socketsByClient.get(client) ?? new Set();
     if (sockets.size >= maxPerClient) this.#endOldest(client);
-    else if (this.#count >= maxConnections) this.#endOldest(this.#busiest());
+    else if (this.#count >= maxConnections) this.#endOldest(this.#findBusiestClient());
     // Closing the last connection of a client removes that client from the map, so the new socket is added afterwards.
-    this.#open.set(client, sockets.add(socket));
+    this.#socketsByClient.set(client, sockets.add(socket));
     this.#count++;
     socket.once('close', () => this.#forget(client, socket));
   }
 
-  #busiest(): string {
+  #findBusiestClient(): string {
     let busiest = '';
     let maxCount = 0;
-    for (const [client, { size }] of this.#open) if (size > maxCount) [busiest, maxCount] = [client, size];
+    for (const [client, { size }] of this.#socketsByClient)
+      if (size > maxCount) [busiest, maxCount] = [client, size];
     return busiest;
   }
 
   #endOldest(client: string): void {
-    const [oldest] = this.#open.get(client) ?? [];
+    const [oldest] = this.#socketsByClient.get(client) ?? [];
     if (oldest === undefined) return;
     this.#forget(client, oldest);
     oldest.destroy();
   }
 
   #forget(client: string, socket: Socket): void {
-    const sockets = this.#open.get(client);
+    const sockets = this.#socketsByClient.get(client);
     if (sockets?.delete(socket) !== true) return;
     this.#count--;
-    if (sockets.size === 0) this.#open.delete(client);
+    if (sockets.size === 0) this.#socketsByClient.delete(client);
   }
 }
 

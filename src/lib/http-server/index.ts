@@ -8,11 +8,11 @@
 export { directorAudience } from './access-review.ts';
 export { healthPage, type HealthCheck } from './health-page.ts';
 export { isLoopback, parseListenAddress, type ListenAddress } from './listen-address.ts';
-export { openEndpoint, type Endpoint } from './open-endpoint.ts';
+export { openEndpoint, type HttpEndpoint } from './open-endpoint.ts';
 export {
-  makeEndpointGuard,
+  makeEndpointSecurity,
   openProcessEndpoint,
-  type EndpointGuard,
+  type EndpointSecurity,
   type ProcessEndpointOptions,
 } from './process-endpoint.ts';
 export type { Page, PageResponse } from './page.ts';

@@ -1,5 +1,5 @@
 import type { Metrics, processMetrics } from '#metrics';
-import type { Endpoint } from './open-endpoint.ts';
+import type { HttpEndpoint } from './open-endpoint.ts';
 import type { Page } from './page.ts';
 
 export function metricsPage(metrics: Pick<Metrics<typeof processMetrics>, 'contentType' | 'text'>): Page {
@@ -11,7 +11,7 @@ export function metricsPage(metrics: Pick<Metrics<typeof processMetrics>, 'conte
 
 export function provideResponseMetrics(
   metrics: Metrics<typeof processMetrics>,
-  endpoint: Pick<Endpoint, 'responseCounts'>,
+  endpoint: Pick<HttpEndpoint, 'responseCounts'>,
 ): void {
   metrics.provide('lvs_operator_http_requests_total', () =>
     endpoint.responseCounts.map(({ path, status, count }) => [{ path, code: String(status) }, count]),

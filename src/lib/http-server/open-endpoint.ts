@@ -14,7 +14,7 @@ import type { Page, PageResponse } from './page.ts';
 import type { SelfSignedCertificate } from './self-signed-certificate.ts';
 import { sendResponse, textResponse } from './send-response.ts';
 
-export interface EndpointOptions {
+export interface HttpEndpointOptions {
   readonly listen: ListenAddress;
   /** The pages by path. */
   readonly pages: ReadonlyMap<string, Page>;
@@ -28,7 +28,8 @@ export interface EndpointOptions {
   readonly logger: Logger;
 }
 
-export interface Endpoint {
+/** The running HTTP server of a process. */
+export interface HttpEndpoint {
   /** Undefined while the port is taken. */
   readonly port: number | undefined;
   /** Responses so far, by path and status. Unknown paths are counted as `other`. */
@@ -59,7 +60,7 @@ const retryMs = 5000;
  * Serves the pages. Resolves after the first attempt to listen; while the port is taken, it tries again every few
  * seconds.
  */
-export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> {
+export async function openEndpoint(options: HttpEndpointOptions): Promise<HttpEndpoint> {
   const { certificate, listen, timers, logger } = options;
   const responseCounts = new Map<string, { path: string; status: number; count: number }>();
   const handler = new RequestHandler(options, (path, status) => {
@@ -84,7 +85,7 @@ export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> 
           handle,
         );
   const budget = new ConnectionBudget();
-  server.on('connection', (socket) => budget.take(socket));
+  server.on('connection', (socket) => budget.admit(socket));
   server.setTimeout(idleMs, (socket) => socket.destroy());
   // A failure to accept a connection, for example for lack of file descriptors, must not terminate the process.
   server.on('error', () => {});
@@ -121,13 +122,13 @@ export async function openEndpoint(options: EndpointOptions): Promise<Endpoint> 
 }
 
 class RequestHandler {
-  readonly #options: EndpointOptions;
-  readonly #count: (path: string, status: number) => void;
-  #running = 0;
+  readonly #options: HttpEndpointOptions;
+  readonly #countResponse: (path: string, status: number) => void;
+  #activeResponses = 0;
 
-  constructor(options: EndpointOptions, count: (path: string, status: number) => void) {
+  constructor(options: HttpEndpointOptions, count: (path: string, status: number) => void) {
     this.#options = options;
-    this.#count = count;
+    this.#countResponse = count;
   }
 
   /** Never rejects. */
@@ -136,7 +137,7 @@ class RequestHandler {
     const fixedPage = this.#options.pages.get(path);
     const page = fixedPage ?? this.#options.findPage?.(path);
     const send = (pageResponse: PageResponse): Promise<void> => {
-      this.#count(fixedPage === undefined ? 'other' : path, pageResponse.status);
+      this.#countResponse(fixedPage === undefined ? 'other' : path, pageResponse.status);
       return sendResponse(request, response, pageResponse);
     };
     if (request.method !== 'GET' && request.method !== 'HEAD') {
@@ -154,13 +155,13 @@ class RequestHandler {
       if (decision === 'unauthenticated') response.setHeader('WWW-Authenticate', 'Bearer');
       return send(rejections[decision]);
     }
-    if (this.#running >= maxConcurrentResponses)
+    if (this.#activeResponses >= maxConcurrentResponses)
       return send(textResponse(503, 'Too many requests at a time; try again.'));
-    this.#running++;
+    this.#activeResponses++;
     try {
       await send(await this.#render(page));
     } finally {
-      this.#running--;
+      this.#activeResponses--;
     }
   }
 

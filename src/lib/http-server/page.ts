@@ -1,3 +1,4 @@
+/** What the HTTP server returns for one path, such as `/metrics`. */
 export interface Page {
   /** Whether the page is served without authentication. Other pages require permission to `get` their path. */
   readonly isPublic: boolean;

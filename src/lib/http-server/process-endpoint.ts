@@ -7,14 +7,14 @@ import { EventLoopWatch } from './event-loop-watch.ts';
 import { healthPage, type HealthCheck } from './health-page.ts';
 import { isLoopback, type ListenAddress } from './listen-address.ts';
 import { metricsPage, provideResponseMetrics } from './metrics-page.ts';
-import { openEndpoint, type Endpoint } from './open-endpoint.ts';
+import { openEndpoint, type HttpEndpoint } from './open-endpoint.ts';
 import type { Page } from './page.ts';
 import { makeCertificate, type SelfSignedCertificate } from './self-signed-certificate.ts';
 
 export interface ProcessEndpointOptions {
   readonly listen: ListenAddress;
   /** TLS and access control. Without them, the server uses plain HTTP and no authentication. */
-  readonly guard: EndpointGuard | undefined;
+  readonly security: EndpointSecurity | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -30,7 +30,7 @@ export interface ProcessEndpointOptions {
 }
 
 /** TLS and access control. */
-export interface EndpointGuard {
+export interface EndpointSecurity {
   readonly certificate: SelfSignedCertificate;
   readonly transport: Pick<KubeTransport, 'request'>;
 }
@@ -39,21 +39,22 @@ export interface EndpointGuard {
 const maxPauseMs = 5000;
 
 /**
- * Creates a self-signed certificate for TLS. @returns undefined on a loopback address, which only this host can reach.
+ * Prepares TLS, with a new self-signed certificate, and access control.
+ * @returns undefined on a loopback address, which only this host can reach.
  */
-export function makeEndpointGuard(
+export function makeEndpointSecurity(
   listen: ListenAddress,
   name: string,
   clock: Pick<Clock, 'wallMs'>,
   transport: Pick<KubeTransport, 'request'>,
-): EndpointGuard | undefined {
+): EndpointSecurity | undefined {
   if (isLoopback(listen)) return undefined;
   return { certificate: makeCertificate(name, clock.wallMs(), randomBytes(16)), transport };
 }
 
 /** Serves `/healthz`, `/readyz`, `/metrics` and the pages of the options. */
-export async function openProcessEndpoint(options: ProcessEndpointOptions): Promise<Endpoint> {
-  const { listen, guard, clock, timers, logger, metrics, version } = options;
+export async function openProcessEndpoint(options: ProcessEndpointOptions): Promise<HttpEndpoint> {
+  const { listen, security, clock, timers, logger, metrics, version } = options;
   const loop = new EventLoopWatch({ clock, timers }, (lagSeconds) =>
     metrics.observe('lvs_operator_event_loop_lag_seconds', {}, lagSeconds),
   );
@@ -78,8 +79,8 @@ export async function openProcessEndpoint(options: ProcessEndpointOptions): Prom
     },
     timers,
     logger,
-    certificate: guard?.certificate,
-    access: guard && new AccessReview({ transport: guard.transport, clock, logger }),
+    certificate: security?.certificate,
+    access: security && new AccessReview({ transport: security.transport, clock, logger }),
   });
   provideResponseMetrics(metrics, endpoint);
   return {

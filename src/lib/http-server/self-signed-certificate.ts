@@ -13,7 +13,10 @@ export interface SelfSignedCertificate {
   readonly sha256: string;
 }
 
-/** Node.js can read certificates but not create them. This is the part of RFC 5280 that one certificate needs. */
+/**
+ * Node.js can read certificates but not create them, so this file encodes the part of RFC 5280 that one certificate
+ * needs. These are its ASN.1 object identifiers.
+ */
 const ecdsaWithSha256 = objectId('2a8648ce3d040302');
 const commonName = objectId('550403');
 const subjectAltName = objectId('551d11');
@@ -35,7 +38,7 @@ export function makeCertificate(name: string, nowMs: number, serial: Uint8Array)
   // Clients that trust several certificates of this name find the right one by its key.
   const keyId = createHash('sha256').update(spki).digest().subarray(0, 20);
   const subject = sequence(der(0x31, sequence(commonName, der(0x0c, Buffer.from(name.slice(0, 63))))));
-  const content = sequence(
+  const tbsCertificate = sequence(
     der(0xa0, der(0x02, Buffer.from([2]))),
     // The leading 1 keeps the serial number positive.
     der(0x02, Buffer.from([0x01]), serial),
@@ -56,8 +59,8 @@ export function makeCertificate(name: string, nowMs: number, serial: Uint8Array)
       ),
     ),
   );
-  const signature = createSign('sha256').update(content).sign(privateKey);
-  const bytes = sequence(content, sequence(ecdsaWithSha256), der(0x03, Buffer.from([0]), signature));
+  const signature = createSign('sha256').update(tbsCertificate).sign(privateKey);
+  const bytes = sequence(tbsCertificate, sequence(ecdsaWithSha256), der(0x03, Buffer.from([0]), signature));
   const lines = bytes.toString('base64').match(/.{1,64}/g) ?? [];
   const cert = `-----BEGIN CERTIFICATE-----\n${lines.join('\n')}\n-----END CERTIFICATE-----\n`;
   return {
@@ -88,7 +91,10 @@ function sequence(...parts: readonly Uint8Array[]): Buffer {
   return der(0x30, ...parts);
 }
 
-/** Tag, length, value; for values below 64 KiB. */
+/**
+ * Encodes an ASN.1 value in DER: tag, length and value, which must be below 64 KiB. The tags are 0x02 INTEGER, 0x03 BIT
+ * STRING, 0x04 OCTET STRING, 0x0c UTF8String and 0x31 SET; those from 0x80 up depend on their context.
+ */
 function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const value = Buffer.concat(parts);
   const { length } = value;

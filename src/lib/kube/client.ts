@@ -17,6 +17,10 @@ export interface ListPage {
   readonly items: readonly unknown[];
 }
 
+/**
+ * With `isReserved`, a request uses the connection that is reserved for the Lease, so that it never waits behind
+ * others.
+ */
 export type CallOptions = Pick<KubeRequest, 'timeoutMs' | 'signal' | 'isReserved'>;
 
 export interface ApplyOptions extends CallOptions {

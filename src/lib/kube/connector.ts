@@ -4,9 +4,9 @@ import tls from 'node:tls';
 import type { Credentials } from './credentials.ts';
 import { addressOf, openTunnel } from './proxy-tunnel.ts';
 
-const connectMs = 10_000;
+const connectTimeoutMs = 10_000;
 /** TCP probes a silent connection after this time. */
-export const probeAfterMs = 60_000;
+export const keepAliveDelayMs = 60_000;
 
 /**
  * Returns a function that connects to the API server. That function returns the socket at once, without waiting for the
@@ -20,7 +20,7 @@ export function createConnector({ server, proxy, tls: material }: Credentials): 
   // As in kubectl, an empty server name counts as unset, and an IPv6 address may be in brackets.
   const name = serverName?.replace(/^\[(.*)\]$/, '$1') || address.host;
   return () => {
-    const tunnel = proxy === undefined ? undefined : openTunnel(new URL(proxy), url, ca, connectMs);
+    const tunnel = proxy === undefined ? undefined : openTunnel(new URL(proxy), url, ca, connectTimeoutMs);
     const isPlain = url.protocol === 'http:';
     if (isPlain && tunnel !== undefined) return tunnel;
     const socket = isPlain
@@ -34,11 +34,14 @@ export function createConnector({ server, proxy, tls: material }: Credentials): 
           checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),
           rejectUnauthorized: !isUnverified,
         });
-    const timer = setTimeout(() => socket.destroy(new Error(`no connection in ${connectMs} ms`)), connectMs);
+    const timer = setTimeout(
+      () => socket.destroy(new Error(`no connection in ${connectTimeoutMs} ms`)),
+      connectTimeoutMs,
+    );
     for (const event of [isPlain ? 'connect' : 'secureConnect', 'close'])
       socket.once(event, () => clearTimeout(timer));
     // A pool would hand out a connection that is only half closed.
     socket.once('end', () => socket.destroy());
-    return socket.setNoDelay().setKeepAlive(true, probeAfterMs);
+    return socket.setNoDelay().setKeepAlive(true, keepAliveDelayMs);
   };
 }

@@ -7,6 +7,7 @@ import { isRecord } from '#base';
 export interface UserTerminal {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly isTerminal: boolean;
+  /** Writes to standard error. */
   err(text: string): void;
 }
 

@@ -24,6 +24,7 @@ export interface ObjectReference {
   readonly uid: string;
 }
 
+/** An event to record. */
 export interface EventNote {
   readonly regarding: ObjectReference;
   readonly type: 'Normal' | 'Warning';
@@ -69,13 +70,13 @@ interface Series {
 const seriesLastsMs = 6 * 60_000;
 /** Repetitions within this time are written together. */
 const seriesDelayMs = 10_000;
-/** The limit for one object, as in client-go: 25 events at once, then one in five minutes. */
-const perObject = { burst: 25, refillMs: 5 * 60_000 };
+/** The rate limit for one object, as in client-go: 25 events at once, then one in five minutes. */
+const perObjectLimit = { burst: 25, refillMs: 5 * 60_000 };
 /**
  * The limit for all objects together. When a thousand fail at once, the first events are written immediately and the
  * rest are paced.
  */
-const overall = { burst: 200, refillMs: 200 };
+const overallLimit = { burst: 200, refillMs: 200 };
 const maxSeries = 1000;
 /** The number of series that are evicted at once, because each eviction scans all of them. */
 const evictionBatchSize = 20;
@@ -91,7 +92,7 @@ const maxNoteBytes = 1024;
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #series = new Map<string, Series>();
-  readonly #limit = new RateLimit(perObject);
+  readonly #limit = new RateLimit(perObjectLimit);
   readonly #queue: WorkQueue;
   #dropped = 0;
 
@@ -104,7 +105,7 @@ export class EventRecorder {
       timers,
       random,
       workers: 2,
-      pace: overall,
+      pace: overallLimit,
       groupOf: (key) => this.#series.get(key)?.namespace ?? '',
       retries: 4,
       firstDelayMs: 1000,

@@ -16,9 +16,9 @@ const maxGroups = 1000;
  * This is start-time fair queueing (Goyal, Vin and Cheng, 1996).
  */
 export class FairTurns {
-  readonly #shares = new Map<string, GroupState>();
+  readonly #groups = new Map<string, GroupState>();
   readonly #minCostMs: number;
-  #now = 0;
+  #virtualTime = 0;
 
   /** @param minCostMs the minimum cost of a key, however fast its work is */
   constructor(minCostMs = 1) {
@@ -27,26 +27,26 @@ export class FairTurns {
 
   /** @returns the turn of another key of this group. Lower turns come first. */
   take(group: string): number {
-    const share = this.#shares.get(group) ?? { next: 0, costMs: this.#minCostMs };
+    const state = this.#groups.get(group) ?? { next: 0, costMs: this.#minCostMs };
     // An idle group accumulates no credit.
-    const turn = Math.max(share.next, this.#now);
-    this.#shares.set(group, { ...share, next: turn + share.costMs });
-    if (this.#shares.size > maxGroups) this.#forgetIdle();
+    const turn = Math.max(state.next, this.#virtualTime);
+    this.#groups.set(group, { ...state, next: turn + state.costMs });
+    if (this.#groups.size > maxGroups) this.#forgetIdle();
     return turn;
   }
 
   /** Advances virtual time when work on the key with this turn begins. */
   begin(turn: number): void {
-    this.#now = Math.max(this.#now, turn);
+    this.#virtualTime = Math.max(this.#virtualTime, turn);
   }
 
   /** Records how long a key of this group took. */
   end(group: string, workedMs: number): void {
-    const share = this.#shares.get(group);
-    if (share !== undefined) share.costMs = Math.max(this.#minCostMs, workedMs);
+    const state = this.#groups.get(group);
+    if (state !== undefined) state.costMs = Math.max(this.#minCostMs, workedMs);
   }
 
   #forgetIdle(): void {
-    for (const [group, { next }] of this.#shares) if (next <= this.#now) this.#shares.delete(group);
+    for (const [group, { next }] of this.#groups) if (next <= this.#virtualTime) this.#groups.delete(group);
   }
 }

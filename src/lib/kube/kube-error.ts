@@ -143,6 +143,7 @@ function codeOfStatus(status: number): ErrorCode {
     case 429:
       return 'LVS_KUBE_THROTTLED';
     default:
+      // `LVS_KUBE_REFUSED` is any other rejection of the request, such as an invalid object.
       return status >= 400 ? 'LVS_KUBE_REFUSED' : 'LVS_KUBE_MALFORMED';
   }
 }

@@ -63,7 +63,7 @@ export async function readKubeContext(
 /** A cluster or user of a kubeconfig, with its fields as the file has them, including those that client-node drops. */
 interface RawEntry {
   readonly name: string;
-  readonly written?: Readonly<Record<string, unknown>> | undefined;
+  readonly rawFields?: Readonly<Record<string, unknown>> | undefined;
 }
 
 interface KubeconfigFile {
@@ -122,15 +122,15 @@ function loadFile(
   }
   const folder = path.dirname(path.resolve(file));
   config.makePathsAbsolute(folder);
-  const whole = /tokenFile|as-|extension/.test(text) ? parseYaml?.(text) : undefined;
+  const parsedYaml = /tokenFile|as-|extension/.test(text) ? parseYaml?.(text) : undefined;
   const withFields = <Entry extends RawEntry>(entry: Entry, kind: 'cluster' | 'user') => ({
     ...entry,
-    written: findNamed(isRecord(whole) && whole[`${kind}s`], entry.name, kind),
+    rawFields: findNamed(isRecord(parsedYaml) && parsedYaml[`${kind}s`], entry.name, kind),
   });
   config.clusters = config.clusters.map((cluster) => withFields(cluster, 'cluster'));
   config.users = config.users.map((loaded) => {
     const user = withFields(loaded, 'user');
-    const tokenFile = user.token ? undefined : user.written?.['tokenFile'];
+    const tokenFile = user.token ? undefined : user.rawFields?.['tokenFile'];
     if (typeof tokenFile === 'string' && tokenFile !== '')
       return {
         ...user,
@@ -145,18 +145,18 @@ function loadFile(
 }
 
 /** A kubeconfig has lists of the form `[{ name: NAME, FIELD: {…} }]`. */
-function findNamed(list: unknown, name: string, field: string): RawEntry['written'] {
+function findNamed(list: unknown, name: string, field: string): RawEntry['rawFields'] {
   const entry: unknown = Array.isArray(list) && list.find((item) => isRecord(item) && item['name'] === name);
   return isRecord(entry) && isRecord(entry[field]) ? entry[field] : undefined;
 }
 
-function writtenOf(entry: RawEntry | null): NonNullable<RawEntry['written']> {
-  return entry?.written ?? {};
+function rawFieldsOf(entry: RawEntry | null): NonNullable<RawEntry['rawFields']> {
+  return entry?.rawFields ?? {};
 }
 
 /** Returns the headers for `as-uid`, `as-groups` and `as-user-extra`, because client-node sends only `as`. */
 function impersonationHeaders(user: RawEntry | null): Record<string, string[]> {
-  const { 'as-uid': uid, 'as-groups': groups, 'as-user-extra': extra } = writtenOf(user);
+  const { 'as-uid': uid, 'as-groups': groups, 'as-user-extra': extra } = rawFieldsOf(user);
   const extras = Object.entries(isRecord(extra) ? extra : {}).map(
     ([key, values]) =>
       [`extra-${encodeURIComponent(key).replaceAll('(', '%28').replaceAll(')', '%29')}`, values] as const,
@@ -187,7 +187,7 @@ async function logIn(
   const clusterInfo = {
     server: cluster.server,
     'proxy-url': cluster.proxyUrl,
-    config: findNamed(writtenOf(cluster)['extensions'], 'client.authentication.k8s.io/exec', 'extension'),
+    config: findNamed(rawFieldsOf(cluster)['extensions'], 'client.authentication.k8s.io/exec', 'extension'),
     'tls-server-name': cluster.tlsServerName,
     'insecure-skip-tls-verify': cluster.skipTLSVerify,
     'certificate-authority-data':

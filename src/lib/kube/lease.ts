@@ -142,8 +142,8 @@ export class LeaderElection {
       }
       this.#attemptedMs = this.#options.clock.monotonicMs();
       // Only followers add jitter, because a leader must not renew late.
-      const spread = this.#state.kind === 'leading' ? 1 : 1 + this.#options.random() * 0.2;
-      await pause(this.#options.timers, this.#retryPeriodMs * spread, signal);
+      const jitterFactor = this.#state.kind === 'leading' ? 1 : 1 + this.#options.random() * 0.2;
+      await pause(this.#options.timers, this.#retryPeriodMs * jitterFactor, signal);
     }
   }
 
@@ -246,7 +246,10 @@ export class LeaderElection {
     this.#lead(sentMs);
   }
 
-  /** The timeout leaves a leader time for two attempts before the renew deadline. */
+  /**
+   * The timeout leaves a leader time for two attempts before the renew deadline. `isReserved` uses a connection that is
+   * kept free, so that a renewal never waits behind other requests.
+   */
   get #callOptions(): CallOptions {
     return { timeoutMs: Math.ceil(this.#renewDeadlineMs / 2), isReserved: true };
   }
@@ -308,8 +311,11 @@ export function fencedTransport(transport: KubeTransport, election: LeaderElecti
       if (request.method === 'GET') return transport.request(request);
       if (!election.isLeading)
         throw notLeader(`${request.method} ${request.path}`, 'another replica may lead');
-      const lastsMs = Math.ceil(election.leaseDurationMs - election.msSinceRenewal);
-      return transport.request({ ...request, timeoutMs: Math.min(request.timeoutMs ?? lastsMs, lastsMs) });
+      const leaseLeftMs = Math.ceil(election.leaseDurationMs - election.msSinceRenewal);
+      return transport.request({
+        ...request,
+        timeoutMs: Math.min(request.timeoutMs ?? leaseLeftMs, leaseLeftMs),
+      });
     },
     stream: (request) => transport.stream(request),
     close: () => transport.close(),

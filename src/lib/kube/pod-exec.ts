@@ -43,19 +43,22 @@ export async function execInPod(
   const operation = `GET ${path}`;
   const query = new URLSearchParams({ container, stdout: 'true', stderr: 'true' });
   for (const word of command) query.append('command', word);
-  const identity = await credentials.read(false);
+  const currentCredentials = await credentials.read(false);
   signal?.throwIfAborted();
   // undici is loaded only here, because it takes 7 MB of each process that loads it.
   const { Agent, WebSocket } = createRequire(import.meta.url)('undici') as typeof Undici;
   const connect: Undici.buildConnector.connector = (_, done) =>
-    process.nextTick(done, null, createConnector(identity)());
+    process.nextTick(done, null, createConnector(currentCredentials)());
   // The credential headers are added in the dispatcher. A WebSocket would join repeated `Impersonate-Group` headers
   // into one, and the API server would take the list for one group.
   const dispatcher = new Agent({ connect, allowH2: false }).compose(
     (dispatch) => (request, handler) =>
-      dispatch({ ...request, headers: Object.assign({}, request.headers, identity.headers) }, handler),
+      dispatch(
+        { ...request, headers: Object.assign({}, request.headers, currentCredentials.headers) },
+        handler,
+      ),
   );
-  const url = `${identity.server.replace(/^http/, 'ws')}${path}?${query.toString()}`;
+  const url = `${currentCredentials.server.replace(/^http/, 'ws')}${path}?${query.toString()}`;
   const socket = new WebSocket(url, { protocols: [protocol], dispatcher });
   socket.binaryType = 'arraybuffer';
   const messages: Buffer[] = [];

@@ -59,6 +59,7 @@ export class HealthRecord {
     return this.#counters;
   }
 
+  /** Records the result of one list or one watch. */
   recordOutcome(outcome: WatcherOutcome): void {
     switch (outcome.kind) {
       case 'listed':
@@ -71,6 +72,7 @@ export class HealthRecord {
       }
       case 'stale-list':
         return this.#becomeDegraded('the API server returned an older list than before', true);
+      // These outcomes only lead to another list or watch, and say nothing about the health.
       case 'token-expired':
       case 'ended':
       case 'unconfirmed':

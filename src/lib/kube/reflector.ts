@@ -28,7 +28,7 @@ import { isOlderVersion, type MalformedObject, type Store, type StoreEntry } fro
 import { parseWatchEvent, type WatchEvent } from './watch-event.ts';
 import {
   decideNext,
-  firstState,
+  initialWatcherState,
   maxStaleLists,
   type ListingState,
   type WatcherOutcome,
@@ -67,7 +67,9 @@ export interface ReflectorOptions<T, I extends string> extends ListOptions {
 interface ParsedList<T> {
   readonly entries: Map<ObjectKey, StoreEntry<T>>;
   readonly malformed: Map<ObjectKey, MalformedObject>;
+  // False if an item had no metadata, so that the list cannot prove that an object is gone.
   isComplete: boolean;
+  // The number of items, including those that cannot be parsed.
   items: number;
 }
 
@@ -76,8 +78,8 @@ const backoffLimits = { firstMs: 800, longestMs: 30_000, forgetMs: 120_000 };
 /**
  * The API server ends a watch after a random time in this range, so that clients spread over all API servers again.
  */
-const shortestWatchSeconds = 300;
-const longestWatchSeconds = 600;
+const minWatchSeconds = 300;
+const maxWatchSeconds = 600;
 /** If the server has not ended the watch after this additional time, the connection is dead. */
 const watchGraceMs = 10_000;
 /**
@@ -86,9 +88,9 @@ const watchGraceMs = 10_000;
  */
 const silenceMs = 120_000;
 /** A watch that ends sooner without events counts as rejected. */
-const shortestUsefulWatchMs = 1000;
+const minUsefulWatchMs = 1000;
 /** etcd accepts objects of 1.5 MiB, and JSON with managed fields is a few times that. */
-const longestLineBytes = 16 * 1024 * 1024;
+const maxLineBytes = 16 * 1024 * 1024;
 
 /**
  * Keeps a store equal to the objects of one kind: it lists them, watches, resumes the watch after an error, and lists
@@ -165,7 +167,7 @@ export class Reflector<T, I extends string = never> {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    let state: WatcherState = firstState;
+    let state: WatcherState = initialWatcherState;
     while (!signal.aborted) {
       const outcome = await this.#attempt(state, signal);
       if (signal.aborted) return;
@@ -272,6 +274,7 @@ export class Reflector<T, I extends string = never> {
     const isExpected = store.state.kind === 'unsynced' && expectsEntries?.() === true;
     const knownCount = store.size;
     const nowMs = clock.monotonicMs();
+    // The result is undefined if this is no mass removal, or if this list confirms it.
     this.#heldRemoval = evaluateRemoval(
       { removed, knownCount, listedCount, isExpected, requestedMs: listStartedMs, nowMs },
       last && { ...last, keys: store.state.kind === 'synced' ? store.heldRemovals : last.keys },
@@ -297,21 +300,22 @@ export class Reflector<T, I extends string = never> {
     const { store, parse, substitute } = this.#options;
     const { uid, resourceVersion } = meta;
     const key = objectKey(meta);
-    const known = store.entry(key);
-    if (known?.uid === uid && known.resourceVersion === resourceVersion && !store.malformed.has(key))
-      return { kind: 'good', entry: known };
+    const stored = store.entry(key);
+    if (stored?.uid === uid && stored.resourceVersion === resourceVersion && !store.malformed.has(key))
+      return { kind: 'good', entry: stored };
     // The items of a list have no kind and apiVersion of their own.
-    const whole = { apiVersion: apiVersionOf(type), kind: type.kind, ...object, metadata: meta };
+    const completeObject = { apiVersion: apiVersionOf(type), kind: type.kind, ...object, metadata: meta };
     try {
-      return { kind: 'good', entry: { key, uid, resourceVersion, object: parse(whole) } };
+      return { kind: 'good', entry: { key, uid, resourceVersion, object: parse(completeObject) } };
     } catch (error) {
       const problem = { key, uid, resourceVersion, message: formatErrorForUser(error) };
       this.#warn('an object cannot be read; its last good version stays in effect', {
         key,
         reason: problem.message,
       });
-      const kept = known?.uid === uid ? undefined : substitute?.(whole);
-      const entry = kept === undefined ? undefined : { key, uid, resourceVersion, object: kept };
+      const substituted = stored?.uid === uid ? undefined : substitute?.(completeObject);
+      const entry =
+        substituted === undefined ? undefined : { key, uid, resourceVersion, object: substituted };
       return { kind: 'bad', problem, entry };
     }
   }
@@ -319,8 +323,7 @@ export class Reflector<T, I extends string = never> {
   async #watch(from: string, signal: AbortSignal): Promise<WatcherOutcome> {
     const { client, clock, timers, random } = this.#options;
     const type = this.#type;
-    const timeoutSeconds =
-      shortestWatchSeconds + Math.floor(random() * (longestWatchSeconds - shortestWatchSeconds));
+    const timeoutSeconds = minWatchSeconds + Math.floor(random() * (maxWatchSeconds - minWatchSeconds));
     const startMs = clock.monotonicMs();
     const dead = new AbortController();
     const silent = new AbortController();
@@ -339,7 +342,7 @@ export class Reflector<T, I extends string = never> {
         signal: watchSignal,
       });
       this.#health.noteWatch();
-      const splitter = new LineSplitter(longestLineBytes);
+      const splitter = new LineSplitter(maxLineBytes);
       const restartSilenceTimer = (): void => {
         cancelSilence();
         if (this.#hasBookmarks) cancelSilence = timers.after(silenceMs, () => silent.abort());
@@ -372,11 +375,14 @@ export class Reflector<T, I extends string = never> {
       cancelSilence();
       confirmation.cancel();
     }
-    const isAtOnce = progress.events === 0 && clock.monotonicMs() - startMs < shortestUsefulWatchMs;
+    const isAtOnce = progress.events === 0 && clock.monotonicMs() - startMs < minUsefulWatchMs;
     return { kind: 'ended', resourceVersion: progress.resourceVersion, isAtOnce };
   }
 
-  /** Aborts when a held removal can be confirmed. Then the watch ends and a list follows. */
+  /**
+   * Returns a signal that aborts when a second list may confirm a held removal. Then the watch ends and that list
+   * follows.
+   */
   #whenConfirmable(): { readonly signal: AbortSignal; readonly cancel: () => void } {
     const { clock, timers } = this.#options;
     const confirm = new AbortController();

@@ -131,10 +131,10 @@ export class StatusWriter {
       };
       try {
         const written = await this.#applyDeclared(type, object, signal);
-        const whole = await this.#removeForeign(type, written, { status, signal });
+        const cleaned = await this.#removeForeign(type, written, { status, signal });
         return {
-          writtenVersion: whole.metadata.resourceVersion ?? resourceVersion,
-          stored: shareIfEqual(whole['status'], status),
+          writtenVersion: cleaned.metadata.resourceVersion ?? resourceVersion,
+          stored: shareIfEqual(cleaned['status'], status),
         };
       } catch (error) {
         if (isKubeError(error, 'LVS_KUBE_NOT_FOUND')) return undefined;

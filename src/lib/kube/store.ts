@@ -126,7 +126,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
   /**
    * Whether the last list was incomplete. The objects that it lacked may be gone, which only another list can show.
    */
-  #hasGap = false;
+  #isLastListIncomplete = false;
   #observedVersion: string | undefined;
   #changedVersion = '0';
 
@@ -227,7 +227,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
       for (const key of [...this.#entries.keys()].filter(isGone)) changes.push(...this.#unset(key, true));
       this.#heldRemovals = new Set(list.held);
     }
-    this.#hasGap = !list.isComplete;
+    this.#isLastListIncomplete = !list.isComplete;
     if (this.#hasEveryChange) this.#observedVersion = list.resourceVersion;
     // If the list is older than the newest change, etcd was restored from a backup, and the count starts again.
     // Otherwise the version is kept, because the last change may have been a deletion, which no list shows.
@@ -269,7 +269,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
 
   /** Whether the store contains every change that is known: the last list was complete, and no removal is held. */
   get #hasEveryChange(): boolean {
-    return this.#heldRemovals.size === 0 && !this.#hasGap;
+    return this.#heldRemovals.size === 0 && !this.#isLastListIncomplete;
   }
 
   /** An event proves whether its object exists, so it ends a held removal. */
@@ -311,8 +311,8 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     const { key, uid, resourceVersion } = problem;
     const last = this.#malformed.get(key);
     if (last?.uid === uid && last.resourceVersion === resourceVersion) return [];
-    const good = this.#entries.get(key);
-    const removed = good !== undefined && good.uid !== uid ? this.#unset(key, false) : [];
+    const lastGood = this.#entries.get(key);
+    const removed = lastGood !== undefined && lastGood.uid !== uid ? this.#unset(key, false) : [];
     this.#malformed.set(key, problem);
     return [...removed, { kind: 'malformed', key, problem }];
   }

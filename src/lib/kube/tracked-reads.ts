@@ -13,7 +13,7 @@ import type { ObjectKey } from '#base';
 import { KeyIndex } from './key-index.ts';
 import { beforeAndAfterOf, type ReadableStore, type StoreChange } from './store.ts';
 
-/** Reads that are recorded, also when they find nothing. */
+/** A view of a store whose reads are recorded, also when they find nothing. */
 export interface TrackedView<T, I extends string = never> {
   get(key: ObjectKey): T | undefined;
   values(): Iterable<T>;
@@ -35,7 +35,10 @@ export class TrackedReads {
   readonly #current = new AsyncLocalStorage<string>();
   /** What the last reconcile of each key has read. */
   readonly #reads = new Map<string, { readonly indexes: KeyIndex[]; readonly values: string[] }>();
-  /** What to do instead of enqueuing, by the key under which a shared result reads. */
+  /**
+   * For each result of `share`, by the key under which its reads are recorded: what to do instead of enqueuing when one
+   * of them changes.
+   */
   readonly #shared = new Map<string, () => void>();
   readonly #polls: (() => unknown)[] = [];
   readonly #unsubscribe: (() => void)[] = [];
@@ -101,12 +104,12 @@ export class TrackedReads {
    */
   share<Result>(key: string, compute: () => Result): () => Result {
     const reader = `shared ${key}`;
-    let known: { readonly result: Result } | undefined;
+    let cached: { readonly result: Result } | undefined;
     this.#shared.set(reader, () => {
-      known = undefined;
+      cached = undefined;
       this.#enqueue(key);
     });
-    return () => (known ??= { result: this.run(reader, compute) }).result;
+    return () => (cached ??= { result: this.run(reader, compute) }).result;
   }
 
   poll(): void {

@@ -1,7 +1,7 @@
 import { Agent, request as sendRequest, type IncomingMessage } from 'node:http';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isEqualJson, isLvsError, type Clock, type Timers } from '#base';
-import { createConnector, probeAfterMs } from './connector.ts';
+import { createConnector, keepAliveDelayMs } from './connector.ts';
 import type { CredentialSource, Credentials, TlsMaterial } from './credentials.ts';
 import {
   KubeError,
@@ -66,10 +66,10 @@ export interface TransportOptions {
 }
 
 /** How often credentials are read again, as in client-go. The kubelet renews a token long before it expires. */
-const credentialsLastMs = 60_000;
+const credentialsMaxAgeMs = 60_000;
 /** A page of 500 large objects is a few megabytes. */
 const maxResponseBytes = 64 * 1024 * 1024;
-const callConnections = 16;
+const maxCallConnections = 16;
 /**
  * How long an idle connection is kept. With only a few seconds, most requests in a quiet cluster would wait for a TLS
  * handshake. Proxies allow about a minute.
@@ -88,8 +88,8 @@ interface Connections {
 }
 
 /**
- * The connection pools. Watches keep their connections for minutes and calls may hang, so the renewal of the Lease has
- * a reserved connection.
+ * The connection pools. Watches keep their connections for minutes and ordinary requests (`calls`) may hang, so the
+ * renewal of the Lease has a reserved connection.
  */
 type Pool = 'calls' | 'watches' | 'reserved';
 
@@ -211,7 +211,7 @@ class Transport implements KubeTransport {
   async #readCredentials(isRejected: boolean): Promise<Credentials> {
     const nowMs = this.#options.clock.monotonicMs();
     const last = this.#credentials;
-    if (!isRejected && last !== undefined && nowMs - last.readAtMs < credentialsLastMs) return last.value;
+    if (!isRejected && last !== undefined && nowMs - last.readAtMs < credentialsMaxAgeMs) return last.value;
     try {
       const value = await this.#options.credentials.read(isRejected);
       this.#credentials = { value, readAtMs: nowMs };
@@ -231,15 +231,15 @@ class Transport implements KubeTransport {
     // Running requests finish on the replaced connections, which then close like any idle one.
     const connect = createConnector(credentials);
     // The stream of a proxy tunnel lacks the socket methods that the agent needs for keep-alive, unless TLS is on top.
-    const isKept = proxy === undefined || server.startsWith('https:');
-    const keepAliveOptions = isKept && {
+    const canKeepAlive = proxy === undefined || server.startsWith('https:');
+    const keepAliveOptions = canKeepAlive && {
       keepAlive: true,
-      keepAliveMsecs: probeAfterMs,
+      keepAliveMsecs: keepAliveDelayMs,
       timeout: idleConnectionMs,
     };
     const open = (maxSockets: number): Agent =>
       Object.assign(new Agent({ ...keepAliveOptions, maxSockets }), { createConnection: () => connect() });
-    const pools = { calls: open(callConnections), watches: open(Infinity), reserved: open(1) };
+    const pools = { calls: open(maxCallConnections), watches: open(Infinity), reserved: open(1) };
     return (this.#connections = { tls, server, proxy, pools });
   }
 

@@ -45,7 +45,12 @@ export interface WatcherStep {
   readonly isDelayed: boolean;
 }
 
-export const firstState: ListingState = { kind: 'listing', isPaged: true, expiredTokens: 0, staleLists: 0 };
+export const initialWatcherState: ListingState = {
+  kind: 'listing',
+  isPaged: true,
+  expiredTokens: 0,
+  staleLists: 0,
+};
 
 /**
  * After this many old lists in a row, with backoff between them, etcd was restored from a backup, and the old state
@@ -61,7 +66,7 @@ export function decideNext(state: WatcherState, outcome: WatcherOutcome): Watche
       return afterExpiredToken(state);
     case 'stale-list': {
       const staleLists = state.kind === 'listing' ? state.staleLists + 1 : 1;
-      return { next: { ...firstState, staleLists }, isDelayed: true };
+      return { next: { ...initialWatcherState, staleLists }, isDelayed: true };
     }
     case 'ended':
       return {
@@ -70,7 +75,7 @@ export function decideNext(state: WatcherState, outcome: WatcherOutcome): Watche
       };
     case 'unconfirmed':
     case 'lost':
-      return { next: firstState, isDelayed: true };
+      return { next: initialWatcherState, isDelayed: true };
     case 'failed':
       return afterFailure(state, outcome);
     default:
@@ -79,7 +84,7 @@ export function decideNext(state: WatcherState, outcome: WatcherOutcome): Watche
 }
 
 function afterExpiredToken(state: WatcherState): WatcherStep {
-  if (state.kind === 'watching') return { next: firstState, isDelayed: true };
+  if (state.kind === 'watching') return { next: initialWatcherState, isDelayed: true };
   const expiredTokens = state.expiredTokens + 1;
   return { next: { ...state, expiredTokens, isPaged: expiredTokens < 2 }, isDelayed: expiredTokens > 2 };
 }
@@ -93,7 +98,7 @@ function afterFailure(
   const cannotResume = isKubeError(error, 'LVS_KUBE_EXPIRED') || isKubeError(error, 'LVS_KUBE_REFUSED');
   return {
     next: cannotResume
-      ? firstState
+      ? initialWatcherState
       : { kind: 'watching', resourceVersion: resourceVersion ?? state.resourceVersion },
     isDelayed: true,
   };

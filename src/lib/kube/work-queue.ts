@@ -25,11 +25,14 @@ export interface WorkQueueOptions {
   readonly timers: Timers;
   /** 0 ≤ random() < 1 */
   readonly random: () => number;
-  /** The limit of keys in progress at the same time. One worker is always left for other groups. @default 5 */
+  /**
+   * The limit of keys in progress at the same time. One group (see `groupOf`) never gets the last worker, unless there
+   * is only one. @default 5
+   */
   readonly workers?: number;
   /** Keys of one group, such as a namespace, share their working time. @default each key is alone */
   readonly groupOf?: (key: string) => string;
-  /** The rate limit for starting work on keys. Keys that have to wait keep their turns. @default no limit */
+  /** The rate limit for starting work on keys. Keys that have to wait keep their order. @default no limit */
   readonly pace?: RateLimitOptions;
   /** Number of retries before a key is given up. @default 12, with the delays below about half an hour */
   readonly retries?: number;
@@ -54,7 +57,7 @@ interface Item {
   readonly key: string;
   readonly dueMs: number;
   readonly priority: number;
-  /** Order of arrival, for equal priorities and turns. */
+  /** Order of arrival, which breaks ties. */
   readonly sequence: number;
 }
 
@@ -128,7 +131,7 @@ export class WorkQueue {
     return [...this.#items.keys()].filter((key) => this.#unchanged.get(key) !== 'later').length;
   }
 
-  /** How many times a key was added or its time was moved forward. */
+  /** How many times a key was added, or was made due earlier or more urgent. */
   get added(): number {
     return this.#added;
   }
@@ -290,16 +293,17 @@ export class WorkQueue {
       isFailed: failure !== undefined,
     });
     if (this.#stop.signal.aborted) return;
-    const meanwhile = this.#items.get(key);
+    const addedMeanwhile = this.#items.get(key);
     if (failure !== undefined) this.#retryLater(key, priority, failure.error);
     else {
       this.#failures.delete(key);
       if (result?.kind === 'again') this.add(key, { delayMs: result.afterMs });
-      if (result?.kind === 'again' && result.afterMs > muchLaterMs && meanwhile === undefined)
+      if (result?.kind === 'again' && result.afterMs > muchLaterMs && addedMeanwhile === undefined)
         this.#unchanged.set(key, 'later');
     }
     // An item that was added during the work is in no heap yet, unless `add` has just replaced it.
-    if (meanwhile !== undefined && this.#items.get(key) === meanwhile) this.#waiting.push(meanwhile);
+    if (addedMeanwhile !== undefined && this.#items.get(key) === addedMeanwhile)
+      this.#waiting.push(addedMeanwhile);
     this.#dispatch();
   }
 

@@ -31,13 +31,15 @@ export const controllerMetrics = {
     type: 'counter',
     help: 'Failed reconciles of an object. They are retried.',
     labels: ['kind'],
-    seeds: ['VirtualService', 'RealServer', 'AddressPool', 'Director', 'Service'].map((kind) => ({ kind })),
+    initialSeries: ['VirtualService', 'RealServer', 'AddressPool', 'Director', 'Service'].map((kind) => ({
+      kind,
+    })),
   },
   lvs_controller_events_total: {
     type: 'counter',
     help: 'Kubernetes events: written, repeated (counted in an existing event), or dropped by the rate limit or an error.',
     labels: ['outcome'],
-    seeds: ['written', 'repeated', 'dropped'].map((outcome) => ({ outcome })),
+    initialSeries: ['written', 'repeated', 'dropped'].map((outcome) => ({ outcome })),
   },
   lvs_controller_virtual_services: {
     type: 'gauge',

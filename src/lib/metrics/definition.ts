@@ -7,8 +7,11 @@ export interface MetricDefinition {
   readonly deprecatedName?: string;
   /** @default none */
   readonly labels?: readonly string[];
-  /** Counters and histograms: series that start at zero. Without them, a series starts with its first event. */
-  readonly seeds?: readonly Readonly<Record<string, string>>[];
+  /**
+   * For counters and histograms: the label values of the series that start at zero. Any other series starts with its
+   * first event.
+   */
+  readonly initialSeries?: readonly Readonly<Record<string, string>>[];
   /**
    * Histograms: upper bounds, ascending. Absent if the code that provides the histogram counts it itself, with its own
    * bounds.

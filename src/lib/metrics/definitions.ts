@@ -1,7 +1,7 @@
 import { controllerMetrics } from './controller-definitions.ts';
 import type { MetricDefinitions, MetricGroup } from './definition.ts';
 import { healthMetrics } from './health-definitions.ts';
-import { perRealServer, perService } from './label-sets.ts';
+import { realServerLabelNames, serviceLabelNames } from './label-sets.ts';
 import { switchMetrics } from './switch-definitions.ts';
 import { weightMetrics } from './weight-definitions.ts';
 
@@ -37,7 +37,10 @@ export const clusterMetrics = {
     type: 'counter',
     help: 'Requests to the API server, by verb and status code. Code "error" means that there was no response.',
     labels: ['verb', 'code'],
-    seeds: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'WATCH'].map((verb) => ({ verb, code: 'error' })),
+    initialSeries: ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'WATCH'].map((verb) => ({
+      verb,
+      code: 'error',
+    })),
   },
   lvs_operator_api_request_duration_seconds: {
     type: 'histogram',
@@ -131,7 +134,7 @@ export const directorMetrics = {
     type: 'counter',
     help: 'Reconciles of the kernel with the desired state.',
     labels: ['outcome'],
-    seeds: [{ outcome: 'done' }, { outcome: 'failed' }],
+    initialSeries: [{ outcome: 'done' }, { outcome: 'failed' }],
   },
   lvs_director_pass_duration_seconds: {
     type: 'histogram',
@@ -146,7 +149,7 @@ export const directorMetrics = {
     type: 'counter',
     help: 'Changes to IPVS, addresses, iptables rules and sysctls, by kind and outcome.',
     labels: ['change', 'outcome'],
-    seeds: [
+    initialSeries: [
       'addVirtualService',
       'editVirtualService',
       'deleteVirtualService',
@@ -178,7 +181,7 @@ export const directorMetrics = {
     type: 'counter',
     help: 'Failed IPVS requests, by error code (docs/reference/errors.md).',
     labels: ['code'],
-    seeds: [
+    initialSeries: [
       'LVS_KERNEL_REFUSED',
       'LVS_KERNEL_PERMISSION',
       'LVS_NETLINK_INTERRUPTED',
@@ -262,13 +265,13 @@ export const directorMetrics = {
       'VIPs that another host on the network uses. In state "bound", this director holds the address too, and ' +
       'some clients reach the other host. In state "left", the director does not bind it.',
     labels: ['state'],
-    seeds: [],
+    initialSeries: [],
   },
   lvs_director_drains: {
     type: 'gauge',
     help: 'Draining real servers. They keep their open connections but get no new ones.',
     labels: ['reason'],
-    seeds: [],
+    initialSeries: [],
   },
   lvs_director_held_removals: {
     type: 'gauge',
@@ -302,72 +305,72 @@ export const directorMetrics = {
   lvs_director_virtual_service_connections_total: {
     type: 'counter',
     help: 'Connections to the virtual service.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_incoming_packets_total: {
     type: 'counter',
     help: 'Packets from clients.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_outgoing_packets_total: {
     type: 'counter',
     help: 'Packets to clients. 0 with DR and TUN, where real servers respond directly.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_incoming_bytes_total: {
     type: 'counter',
     help: 'Bytes from clients, including IP headers.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_outgoing_bytes_total: {
     type: 'counter',
     help: 'Bytes to clients, including IP headers. 0 with DR and TUN, where real servers respond directly.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_real_servers: {
     type: 'gauge',
     help: 'Real servers in the IPVS table. Serving ones get new connections, and quiesced ones have weight 0.',
-    labels: [...perService, 'state'],
+    labels: [...serviceLabelNames, 'state'],
   },
   lvs_director_real_server_connections_total: {
     type: 'counter',
     help: 'Connections scheduled to the real server since it was added.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_incoming_packets_total: {
     type: 'counter',
     help: 'Packets from clients to the real server.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_outgoing_packets_total: {
     type: 'counter',
     help: 'Packets from the real server to clients. 0 with DR and TUN.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_incoming_bytes_total: {
     type: 'counter',
     help: 'Bytes from clients to the real server.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_outgoing_bytes_total: {
     type: 'counter',
     help: 'Bytes from the real server to clients. 0 with DR and TUN.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_active_connections: {
     type: 'gauge',
     help: 'ActiveConn of ipvsadm: established TCP connections, including those received by the sync daemon.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_inactive_connections: {
     type: 'gauge',
     help: 'InActConn of ipvsadm: TCP connections that are opening or closing, and all UDP flows, including those received by the sync daemon.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_weight: {
     type: 'gauge',
     help: 'Weight in the IPVS table. A server with weight 0 gets no new connections.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
 } as const satisfies MetricDefinitions;
 

@@ -1,5 +1,5 @@
 import type { MetricDefinitions } from './definition.ts';
-import { perRealServer, perService } from './label-sets.ts';
+import { realServerLabelNames, serviceLabelNames } from './label-sets.ts';
 
 /** The metrics of directors about health checks and their effects. */
 export const healthMetrics = {
@@ -8,14 +8,14 @@ export const healthMetrics = {
     help:
       'Is 1 while a real server gets new connections and does not serve them, by the evidence of traffic or of a ' +
       'probe through the VIP. Other real servers have no series.',
-    labels: [...perRealServer, 'reason'],
+    labels: [...realServerLabelNames, 'reason'],
   },
   lvs_director_virtual_service_outage: {
     type: 'gauge',
     help:
       'Present for the worst virtual service of a VirtualService with failing clients: 1 if no real server serves and ' +
       'no stranger can have faked that evidence, and otherwise 0.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_load_source_failing: {
     type: 'gauge',
@@ -100,41 +100,41 @@ export const healthMetrics = {
       'Real servers with a health check, by state: up, down, new (no result yet), flapping (passes, but is held ' +
       'down for a while), held (fails, but keeps its weight while the director is isolated) or, with expectedUp, ' +
       'standby.',
-    labels: [...perService, 'state'],
+    labels: [...serviceLabelNames, 'state'],
   },
   lvs_director_virtual_service_quorum_lost: {
     type: 'gauge',
     help: '1 while fewer real servers are up than the quorum. The default quorum is 1.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_sorry_serving: {
     type: 'gauge',
     help: '1 while the sorry server is in use.',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_virtual_service_health_ignored: {
     type: 'gauge',
     help: '1 while so few real servers are up that all of them get connections (panicThresholdPercent).',
-    labels: perService,
+    labels: serviceLabelNames,
   },
   lvs_director_real_server_up: {
     type: 'gauge',
     help: '1 while a real server or sorry server with a health check is up.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_refusing: {
     type: 'gauge',
     help: '1 while a real server gets no new clients because its port refuses connections. Other servers have no series.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_probe_age_seconds: {
     type: 'gauge',
     help: 'Time since the last probe result for the real server. If it far exceeds the interval, the prober is stuck.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
   lvs_director_real_server_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
     help: 'Unix time at which the certificate of the real server expires, as seen by the last successful TLS probe.',
-    labels: perRealServer,
+    labels: realServerLabelNames,
   },
 } as const satisfies MetricDefinitions;

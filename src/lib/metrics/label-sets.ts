@@ -1,6 +1,9 @@
-/** Labels of families with a series for each virtual service, or for each real server of each virtual service. */
-export const perService = ['virtual_service', 'service'] as const;
-export const perRealServer = [...perService, 'real_server'] as const;
+/**
+ * The label names of metrics with a series for each IPVS service, or for each real server of each IPVS service.
+ * `virtual_service` is the VirtualService as `namespace/name`, and `service` is one of its IPVS services.
+ */
+export const serviceLabelNames = ['virtual_service', 'service'] as const;
+export const realServerLabelNames = [...serviceLabelNames, 'real_server'] as const;
 
-export type ServiceLabel = (typeof perService)[number];
-export type RealServerLabel = (typeof perRealServer)[number];
+export type ServiceLabel = (typeof serviceLabelNames)[number];
+export type RealServerLabel = (typeof realServerLabelNames)[number];

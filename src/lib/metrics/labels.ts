@@ -7,8 +7,8 @@ export type LabelText<Name extends string> = string & {
 export function labels<Values extends Readonly<Record<string, string>>>(
   values: Values,
 ): LabelText<keyof Values & string> {
-  const written = Object.entries(values).map(([name, value]) => `${name}="${escape(value)}"`);
-  return (written.length === 0 ? '' : `{${written.join(',')}}`) as LabelText<keyof Values & string>;
+  const pairs = Object.entries(values).map(([name, value]) => `${name}="${escape(value)}"`);
+  return (pairs.length === 0 ? '' : `{${pairs.join(',')}}`) as LabelText<keyof Values & string>;
 }
 
 /** Appends labels. */

@@ -51,7 +51,10 @@ export class Metrics<D extends MetricDefinitions> {
     return this.#registry.contentType;
   }
 
-  /** Adds to a counter. @param by @default 1 */
+  /**
+   * Adds to a counter.
+   * @param by the amount to add, 1 by default
+   */
   count<Name extends RegisteredNames<D, 'counter'>>(name: Name, labels: LabelsOf<D[Name]>, by = 1): void {
     for (const metricName of this.#namesOf(name)) {
       const counter = this.#counters.get(metricName);
@@ -108,8 +111,8 @@ export class Metrics<D extends MetricDefinitions> {
     });
   }
 
-  /** Runs before each scrape. If it throws, the scrape fails. */
-  prepare(preparation: () => Promise<void> | void): void {
+  /** Registers a function that runs before each scrape. If it throws, the scrape fails. */
+  beforeScrape(preparation: () => Promise<void> | void): void {
     this.#preparations.push(preparation);
   }
 
@@ -126,12 +129,12 @@ export class Metrics<D extends MetricDefinitions> {
   }
 
   #register(name: string, definition: MetricDefinition): void {
-    const { type, help, labels: labelNames = [], seeds = [], buckets = [] } = definition;
+    const { type, help, labels: labelNames = [], initialSeries = [], buckets = [] } = definition;
     const config = { name, help, labelNames, registers: [this.#registry] };
     const read = (): Samples<MetricDefinition> | undefined => this.#readers.get(name)?.();
     if (type === 'histogram') {
       const histogram = new Histogram({ ...config, buckets: [...buckets] });
-      for (const seed of seeds) histogram.zero(seed);
+      for (const labelValues of initialSeries) histogram.zero(labelValues);
       this.#histograms.set(name, histogram);
     } else if (type === 'counter') {
       const counter = new Counter({
@@ -140,11 +143,11 @@ export class Metrics<D extends MetricDefinitions> {
           const samples = read();
           if (samples === undefined) return;
           this.reset();
-          for (const seed of seeds) this.inc(seed, 0);
+          for (const labelValues of initialSeries) this.inc(labelValues, 0);
           for (const [labels, value] of samples) this.inc(labels, value);
         },
       });
-      for (const seed of seeds) counter.inc(seed, 0);
+      for (const labelValues of initialSeries) counter.inc(labelValues, 0);
       this.#counters.set(name, counter);
     } else {
       new Gauge({

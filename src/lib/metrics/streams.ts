@@ -23,8 +23,8 @@ export async function* writeStreams(
   let part = '';
   for (const [name, read] of streams) {
     part += `# HELP ${name} ${definitions[name]?.help}\n# TYPE ${name} ${definitions[name]?.type}\n`;
-    for (const [text, value] of read()) {
-      part += `${name}${text} ${value}\n`;
+    for (const [labelText, value] of read()) {
+      part += `${name}${labelText} ${value}\n`;
       if (part.length < partLength) continue;
       yield part;
       part = '';
@@ -40,16 +40,16 @@ export async function* writeStreams(
  * @param counts for each upper bound, how many values are not above it. The last bound is Infinity.
  */
 export function* histogramSeries<Name extends string>(
-  values: Readonly<Record<Name, string>>,
+  labelValues: Readonly<Record<Name, string>>,
   counts: Iterable<readonly [bound: number, count: number]>,
   sum: number,
 ): Series<Name> {
   let total = 0;
   for (const [bound, count] of counts) {
     const le = bound === Infinity ? '+Inf' : String(bound);
-    yield [`_bucket${labels({ ...values, le })}` as LabelText<Name>, count];
+    yield [`_bucket${labels({ ...labelValues, le })}` as LabelText<Name>, count];
     total = count;
   }
-  yield [`_sum${labels(values)}` as LabelText<Name>, sum];
-  yield [`_count${labels(values)}` as LabelText<Name>, total];
+  yield [`_sum${labels(labelValues)}` as LabelText<Name>, sum];
+  yield [`_count${labels(labelValues)}` as LabelText<Name>, total];
 }

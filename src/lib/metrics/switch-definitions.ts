@@ -65,7 +65,7 @@ export const switchMetrics = {
       'Updates of the routes, servers and certificates in HAProxy, by how they were applied: live, by a reload or ' +
       'by a start.',
     labels: ['change'],
-    seeds: ['Live', 'Reload', 'Start'].map((change) => ({ change })),
+    initialSeries: ['Live', 'Reload', 'Start'].map((change) => ({ change })),
   },
   lvs_switch_old_workers: {
     type: 'gauge',

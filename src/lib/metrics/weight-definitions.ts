@@ -1,9 +1,14 @@
 import type { MetricDefinitions } from './definition.ts';
 
-/** Only for VirtualServices with a dynamic weightPolicy. */
-const perAddress = ['virtual_service', 'address'] as const;
+/**
+ * The label names of the metrics for each server address. Only VirtualServices with a dynamic weightPolicy have them.
+ */
+const addressLabelNames = ['virtual_service', 'address'] as const;
 
-/** The reasons of `src/balancing/weight`. This folder may not import them, so a test compares the two. */
+/**
+ * The reasons that `src/balancing/weight` gives for a weight. This folder may not import them, so a test compares the
+ * two lists.
+ */
 const weightReasons = [
   'Configured',
   'CPULimit',
@@ -22,16 +27,23 @@ const weightReasons = [
   'SchedulerIgnoresWeights',
 ];
 
-/** The reasons of `src/balancing/weight` for ignoring an input, compared by the same test. */
+/**
+ * The reasons for which `src/balancing/weight` ignores a metric sample or a connection count. A test compares the two
+ * lists.
+ */
 const ignoredInputReasons = [
   'NotANumber',
   'Negative',
+  // The sample reports more CPU than the server can have.
   'Huge',
   'ClockAhead',
   'TooOld',
   'WindowOutOfRange',
+  // The sample is in cores, and not every server has a CPU limit, request or weight.
   'NothingToCompareWith',
+  // Connection counts are missing for a part of the sample's window.
   'NotWatched',
+  // The server had just been added.
   'TooYoung',
   'ImpossibleReading',
 ];
@@ -60,42 +72,42 @@ export const weightMetrics = {
   lvs_controller_real_server_weight: {
     type: 'gauge',
     help: 'Weight that the controller sets, before health checks apply. 0 drains the server.',
-    labels: perAddress,
+    labels: addressLabelNames,
   },
   lvs_controller_real_server_capacity_estimate: {
     type: 'gauge',
     help:
       'Completed connections per CPU, relative to the mean of all servers. With LVSDynamicFeedback, it is the ' +
       'aggregate load. Absent until known.',
-    labels: perAddress,
+    labels: addressLabelNames,
   },
   lvs_controller_real_server_in_flight_factor: {
     type: 'gauge',
     help: 'Backlog factor of the server. It is 1 without a backlog and lower with one.',
-    labels: perAddress,
+    labels: addressLabelNames,
   },
   lvs_controller_real_server_metric_age_seconds: {
     type: 'gauge',
     help: 'Age of the last usable metric sample. Absent until there is one.',
-    labels: perAddress,
+    labels: addressLabelNames,
   },
   lvs_controller_weight_writes_total: {
     type: 'counter',
     help: 'Load-based weight changes, by the reason for the new weight.',
     labels: ['reason'],
-    seeds: weightReasons.map((reason) => ({ reason })),
+    initialSeries: weightReasons.map((reason) => ({ reason })),
   },
   lvs_controller_weight_inputs_ignored_total: {
     deprecatedName: 'lvs_controller_weight_inputs_left_out_total',
     type: 'counter',
     help: 'Metric samples and connection counts that could not be used, by reason. Repeated samples are not counted.',
     labels: ['reason'],
-    seeds: ignoredInputReasons.map((reason) => ({ reason })),
+    initialSeries: ignoredInputReasons.map((reason) => ({ reason })),
   },
   lvs_controller_weight_source_errors_total: {
     type: 'counter',
     help: 'Failed requests for metrics or connection counts, by source.',
     labels: ['source'],
-    seeds: ['PodMetrics', 'Prometheus', 'Directors'].map((source) => ({ source })),
+    initialSeries: ['PodMetrics', 'Prometheus', 'Directors'].map((source) => ({ source })),
   },
 } as const satisfies MetricDefinitions;

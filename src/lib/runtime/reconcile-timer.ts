@@ -20,9 +20,9 @@ export class ReconcileTimer {
   }
 
   /** Waits for the first reconcile and then continues until `stop`. @throws the error of the first reconcile */
-  async start(first: () => Promise<void>): Promise<void> {
+  async start(firstReconcile: () => Promise<void>): Promise<void> {
     // A wake-up during the first reconcile waits for its end.
-    const running = first();
+    const running = firstReconcile();
     this.#running = running.catch(() => {});
     try {
       await running;

@@ -29,8 +29,8 @@ export function saveFile(path: string, content: string | undefined, options?: Wr
 }
 
 /**
- * Records the result of a write whose caller retries by itself, so that `retrySaving` reports it. @param error
- * undefined after a success
+ * Records the result of a write whose caller retries by itself, so that `retrySaving` reports it.
+ * @param error undefined after a success
  */
 export function recordWriteResult(path: string, error?: unknown): void {
   if (error === undefined) unsaved.delete(path);

@@ -99,8 +99,8 @@ export function findScriptProblem(script: Script): string | undefined {
 
 /** Runs before every start, because files and users change. */
 function prepareLaunch({ command: [name = '', ...args], user, group }: Script): Launch | string {
-  const [, , listedUid = user, ownGid = listedUid, , home = '/'] = findAccount('/etc/passwd', user);
-  const listedGid = group === undefined ? ownGid : (findAccount('/etc/group', group)[2] ?? group);
+  const [, , listedUid = user, primaryGid = listedUid, , home = '/'] = findAccount('/etc/passwd', user);
+  const listedGid = group === undefined ? primaryGid : (findAccount('/etc/group', group)[2] ?? group);
   const [uid = NaN, gid = NaN] = [listedUid, listedGid].map((id) =>
     /^\d{1,10}$/.test(id) ? Number(id) : NaN,
   );
@@ -198,12 +198,12 @@ export function findUntrustedWriteAccess(path: string, uid = 0): string | undefi
   let [folder, links] = ['/', 0];
   try {
     for (let part = pending.shift(); part !== undefined; part = pending.shift()) {
-      const here = join(folder, part);
-      const stats = lstatSync(here);
-      if (!trusted.has(stats.uid)) return `${here} belongs to user ${stats.uid}`;
+      const currentPath = join(folder, part);
+      const stats = lstatSync(currentPath);
+      if (!trusted.has(stats.uid)) return `${currentPath} belongs to user ${stats.uid}`;
       if (stats.isSymbolicLink()) {
         if (++links > maxLinks) return `${path} is a loop of links`;
-        const target = readlinkSync(here);
+        const target = readlinkSync(currentPath);
         if (target.startsWith('/')) folder = '/';
         pending.unshift(...target.split('/'));
         continue;
@@ -211,8 +211,8 @@ export function findUntrustedWriteAccess(path: string, uid = 0): string | undefi
       // In a sticky folder, only the owner of an entry can replace it.
       const isSticky = stats.isDirectory() && (stats.mode & 0o1000) !== 0;
       if ((stats.mode & (stats.gid === 0 ? 0o002 : 0o022)) !== 0 && !isSticky)
-        return `others can write ${here}`;
-      folder = here;
+        return `others can write ${currentPath}`;
+      folder = currentPath;
     }
   } catch (error) {
     return `${path} cannot be read (${errnoOf(error)})`;
@@ -220,6 +220,7 @@ export function findUntrustedWriteAccess(path: string, uid = 0): string | undefi
   return undefined;
 }
 
+/** The systemd drop-in that lets the director's service run scripts. */
 export const dropInFile = '/etc/systemd/system/lvs-operator-director.service.d/scripts.conf';
 
 /**

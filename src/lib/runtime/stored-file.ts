@@ -8,7 +8,7 @@ export interface ReadOptions {
    * Whether a file that cannot be used is renamed to `NAME.unreadable`. Only the process that is about to write it may
    * do that.
    */
-  readonly keepAside: boolean;
+  readonly renamesUnreadable: boolean;
   /** The prefix for the name of the moved file. @default its path */
   readonly asidePath?: string;
 }
@@ -71,10 +71,10 @@ export function reportUnusable(
   path: string,
   reason: string,
   { fallback }: Pick<StoredFormat<unknown>, 'fallback'>,
-  { keepAside, asidePath = path }: ReadOptions,
+  { renamesUnreadable, asidePath = path }: ReadOptions,
 ): string {
   const problem = `${path} ${reason}. ${fallback}`;
-  if (!keepAside) return problem;
+  if (!renamesUnreadable) return problem;
   const movedPath = findAsideName(asidePath, readText(path));
   try {
     renameSync(path, movedPath);

@@ -34,10 +34,11 @@ export function decodeDocument<Value>(format: StoredFormat<Value>, text: string)
     return damaged('it is not valid JSON');
   }
   const version = versionOf(document);
-  const known = [format.version, ...(format.earlierVersions ?? [])];
-  if (!known.includes(version)) {
+  const knownVersions = [format.version, ...(format.earlierVersions ?? [])];
+  if (!knownVersions.includes(version)) {
     if (version === undefined) return damaged('it has no format version');
-    if (known.some((other = 0) => other > version)) return damaged(`format version ${version} is unknown`);
+    if (knownVersions.some((other = 0) => other > version))
+      return damaged(`format version ${version} is unknown`);
     return { ok: false, isNewer: true, reason: `was written by a newer release (format version ${version})` };
   }
   try {

@@ -27,7 +27,9 @@ export const drainedServersFormat: StoredFormat<DrainedList> = {
 };
 
 export function readDrainedServers(stateDirectory: string): StoredFile<DrainedList> {
-  return readStoredFile(join(stateDirectory, drainedServersFile), drainedServersFormat, { keepAside: false });
+  return readStoredFile(join(stateDirectory, drainedServersFile), drainedServersFormat, {
+    renamesUnreadable: false,
+  });
 }
 
 /** @throws the file system's error */

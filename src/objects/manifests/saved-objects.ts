@@ -12,7 +12,7 @@ const maxNamedObjects = 10;
 export function readSavedObjects(
   path: string,
   entries: readonly { readonly file: string; readonly resource: unknown }[],
-  { logger, keepAside }: LoadOptions,
+  { logger, renamesUnreadable: keepAside }: LoadOptions,
 ): ReadonlyMap<string, ManifestObject> {
   const objects = new Map<string, ManifestObject>();
   const invalid: string[] = [];

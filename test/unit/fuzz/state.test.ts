@@ -63,7 +63,7 @@ describe('fuzzing state files', () => {
         logger,
         timers: systemTimers,
       }).load(),
-    'switch/current/places.json': (state) => readAllocations(state, { logger, keepAside: false }),
+    'switch/current/places.json': (state) => readAllocations(state, { logger, renamesUnreadable: false }),
   };
   for (const [name, read] of Object.entries(onDisk))
     it(name, () => {

@@ -1,4 +1,4 @@
-import { ipFamily, isAnyDestination, type IpAddress } from '#base';
+import { ipFamily, isPlaceholderVip, type IpAddress } from '#base';
 import type { VirtualServiceResource } from '#api';
 import { formatVirtualServiceKey, type IpvsTable, type VirtualServiceKey } from '#ipvs/pure';
 import {
@@ -70,7 +70,7 @@ export class MarkAllocator {
       recordedMark ??
       this.#inherit({ owner, vips, claims, needsMark: true }) ??
       // A service that intercepts routed traffic for whole networks has `0.0.0.0` or `::` in place of a VIP.
-      (vips.some(isAnyDestination) ? this.#lowestFreeInterceptMark() : this.#lowestFree());
+      (vips.some(isPlaceholderVip) ? this.#lowestFreeInterceptMark() : this.#lowestFree());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
     return mark;

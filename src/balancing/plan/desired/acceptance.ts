@@ -12,7 +12,7 @@ import {
   withEdits,
   type Caches,
   type IpAddress,
-  type Sliced,
+  type PausableWork,
 } from '#base';
 import type { VipBinding } from '#host-network/pure';
 import { editRecords, listChangedKeys } from '../addresses/address-records.ts';
@@ -62,13 +62,13 @@ const lastAcceptance = cacheSlot<AcceptedServices>();
 
 /**
  * Decides again which of the VirtualServices that a change touches are accepted, and chooses the interfaces of their
- * VIPs. Like every `Sliced` generator, it yields wherever the caller may let other work run.
+ * VIPs. Like every `PausableWork` generator, it yields wherever the caller may let other work run.
  */
 export function* acceptServices(
   input: PlanInput,
   rules: HostRules,
   caches: Caches,
-): Sliced<AcceptedServices> {
+): PausableWork<AcceptedServices> {
   const slot = caches.slot(lastDecisions);
   const { plans, poolNames, rejections, allocations } = (slot.last = yield* decide(
     input,
@@ -107,7 +107,7 @@ function* decide(
   rules: HostRules,
   last: Decisions | undefined,
   caches: Caches,
-): Sliced<Decisions> {
+): PausableWork<Decisions> {
   const isDecidedTogether = isDecidedAsWhole(input, rules, caches);
   const scopes = findScopes({ input, rules, isDecidedTogether }, last, caches);
   if (last !== undefined && scopes === undefined) return { ...last, input, rules };

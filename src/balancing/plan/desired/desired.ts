@@ -1,4 +1,4 @@
-import { Caches, cacheSlot, runAtOnce, type Sliced } from '#base';
+import { Caches, cacheSlot, runToCompletion, type PausableWork } from '#base';
 import type { DesiredState, DesiredStateInput, PlanInput } from '../types.ts';
 import { keyResources } from './keyed-resources.ts';
 import { keepLastAccepted } from './last-accepted.ts';
@@ -11,7 +11,7 @@ import { planVersions } from './plan-versions.ts';
  */
 export function computeDesiredState(input: DesiredStateInput, caches = new Caches()): DesiredState {
   const lastAccepted = input.lastAccepted && keyResources(input.lastAccepted, new Caches());
-  return runAtOnce(planServices({ ...input, ...keyResources(input, caches), lastAccepted }, caches));
+  return runToCompletion(planServices({ ...input, ...keyResources(input, caches), lastAccepted }, caches));
 }
 
 const lastState = cacheSlot<DesiredState>();
@@ -21,7 +21,7 @@ const lastState = cacheSlot<DesiredState>();
  * change touches. Unchanged parts of the result keep their identity, and new ones come last. It is a generator, so that
  * the caller can let other work run between its steps.
  */
-export function* planServices(input: PlanInput, caches: Caches): Sliced<DesiredState> {
+export function* planServices(input: PlanInput, caches: Caches): PausableWork<DesiredState> {
   const newest = yield* planVersions(input, caches);
   return caches.keep(lastState, yield* keepLastAccepted(newest, input, caches));
 }

@@ -14,7 +14,7 @@ import {
   objectKey,
   parseCidr,
   withEdits,
-  type Sliced,
+  type PausableWork,
 } from '#base';
 import { hasCluster } from '../needs-cluster.ts';
 import type { DesiredState, PlanInput, Rejection } from '../types.ts';
@@ -34,7 +34,7 @@ export function* keepLastAccepted(
   newest: DesiredState,
   input: PlanInput,
   caches: Caches,
-): Sliced<DesiredState> {
+): PausableWork<DesiredState> {
   let result = newest;
   // Each round of falling back has its own caches. With shared ones, an object that stays rejected would alternate
   // between its versions, and be planned again in every reconcile.

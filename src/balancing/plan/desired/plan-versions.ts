@@ -11,7 +11,7 @@ import {
   withEdits,
   type Caches,
   type IpAddress,
-  type Sliced,
+  type PausableWork,
 } from '#base';
 import type { VirtualServiceResource } from '#api';
 import { computeSysctlProfile, type NodePaths, type SysctlProfile } from '#host-network/pure';
@@ -50,7 +50,7 @@ const lastRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
  * VirtualServices, adds their real servers, and derives rules and sysctls. The generator yields wherever the caller may
  * let other work run.
  */
-export function* planVersions(input: PlanInput, caches: Caches): Sliced<DesiredState> {
+export function* planVersions(input: PlanInput, caches: Caches): PausableWork<DesiredState> {
   const { facts, addressPools, resync = [] } = input;
   const rules = hostRulesOf(input, caches);
   const accepted = yield* acceptServices(input, rules, caches);
@@ -120,7 +120,7 @@ type ServedByName = ReadonlyMap<string, ServedVirtualService>;
 const lastServed = cacheSlot<{ input: ServeInput; served: ServedByName }>();
 
 /** Adds the real servers to each VirtualService that has changed, and keeps the last result for the others. */
-function* serveChanged(input: ServeInput, caches: Caches): Sliced<ServedByName> {
+function* serveChanged(input: ServeInput, caches: Caches): PausableWork<ServedByName> {
   const { groups, hasSlices, vips, floating, nodePorts } = input;
   const slot = caches.slot(lastServed);
   const { input: before, served = emptyMap } = slot.last ?? {};

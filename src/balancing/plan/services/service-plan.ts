@@ -1,4 +1,4 @@
-import { anyDestination, ipFamily, type IpAddress, type IpFamily } from '#base';
+import { placeholderVip, ipFamily, type IpAddress, type IpFamily } from '#base';
 import {
   objectRefOf,
   type ObjectRef,
@@ -44,7 +44,7 @@ export function planKernelServices(
   const base = { resource, owner };
   // An intercepting service has networks and no VIP, so a placeholder address of each family holds its mark.
   const placeholderVips = [
-    ...new Set(networksOf(spec).map(({ address }) => anyDestination[ipFamily(address)])),
+    ...new Set(networksOf(spec).map(({ address }) => placeholderVip[ipFamily(address)])),
   ];
   const hasNetworks = placeholderVips.length > 0;
   if (spec.portGrouping === 'Separate' && !hasNetworks)

@@ -340,7 +340,7 @@ export class HaproxyReconciler {
   /** The backend allocations of the last applied desired state. */
   get allocations(): DesiredSwitchState['allocations'] {
     const { stateDirectory, logger } = this.#options;
-    return this.#written?.allocations ?? readAllocations(stateDirectory, { logger, keepAside: true });
+    return this.#written?.allocations ?? readAllocations(stateDirectory, { logger, renamesUnreadable: true });
   }
 
   /** Where HAProxy listens for clients. */

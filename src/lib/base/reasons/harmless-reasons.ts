@@ -2,7 +2,7 @@ import type { FaultReason } from './reason-table.ts';
 
 /** Why a harmless reason cannot hide an outage, however long it is reported. */
 export type HarmlessReasonLimit =
-  /** The state is final: nothing is being waited for. */
+  /** The state is stable: nothing is being waited for. */
   | 'Settled'
   /**
    * The state is temporary. The code that reports it reads `seconds` from here, and reports the fault `becomes` after
@@ -11,12 +11,16 @@ export type HarmlessReasonLimit =
   | { readonly seconds: number; readonly becomes: FaultReason }
   /** The reason appears only while the fault `beside` is reported too. */
   | { readonly beside: FaultReason }
-  /** A timer ends the state, without help from another process. */
+  /** A timer ends the state, without help from another process. `endsWith` names that timer. */
   | { readonly endsWith: string };
 
-/** The reasons that describe a state in which nothing needs a repair. */
+/**
+ * The reasons of conditions and states for which nothing needs a repair. They appear in Kubernetes objects, so their
+ * names are fixed.
+ */
 export const harmlessReasons = {
   Accepted: 'Settled',
+  // The deprecated condition ForeignHands is False: no other program changes the director's entries.
   Alone: 'Settled',
   Applied: 'Settled',
   Assigned: 'Settled',
@@ -25,6 +29,7 @@ export const harmlessReasons = {
   Configured: 'Settled',
   ConfiguredZero: 'Settled',
   Connected: 'Settled',
+  // A director in maintenance still has connections.
   ConnectionsLeft: { beside: 'Maintenance' },
   CPULimit: 'Settled',
   Deleted: { endsWith: 'the drain timeout' },
@@ -32,33 +37,42 @@ export const harmlessReasons = {
   Elected: 'Settled',
   Electing: { seconds: 30, becomes: 'NoElection' },
   Established: 'Settled',
+  // The director watches every kind that it needs.
   Following: 'Settled',
   FromLoad: 'Settled',
   Idle: 'Settled',
   InFlight: 'Settled',
+  // Health checks run on time.
   InTime: 'Settled',
+  // The servers have too little load to compute weights from.
   LittleLoad: 'Settled',
   NoConflicts: 'Settled',
   NoConnections: 'Settled',
   NoIngressWithTLS: 'Settled',
+  // The condition ConflictingWriter is False.
   None: 'Settled',
   NoReport: { seconds: 120, becomes: 'Silent' },
   Passing: 'Settled',
   Programmed: 'Settled',
   Quiescing: { beside: 'Maintenance' },
   Ramp: { endsWith: 'the slow start' },
+  // All manifests were read.
   Read: 'Settled',
   Ready: 'Settled',
+  // A RealServer with `refuse` refuses its clients on purpose.
   Refusing: 'Settled',
   Resolved: 'Settled',
   ResolvedRefs: 'Settled',
   Responding: 'Settled',
+  // The node is no longer a director.
   Retired: 'Settled',
   ReturningToStartWeight: { beside: 'StaleMetrics' },
   Serving: 'Settled',
   Standby: 'Settled',
   StartWeight: 'Settled',
   SupportedVersion: 'Settled',
+  // The IPVS table equals the desired state.
   TableEqualsGoal: 'Settled',
+  // The ledger is on disk.
   Written: 'Settled',
 } as const satisfies Record<string, HarmlessReasonLimit>;

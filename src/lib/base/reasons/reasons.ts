@@ -13,16 +13,19 @@ interface ReasonRow extends Omit<ReasonGroup, 'rows'> {
   readonly remedy: string | undefined;
 }
 
-let index: ReadonlyMap<string, ReasonRow> | undefined;
+let rowsByReason: ReadonlyMap<string, ReasonRow> | undefined;
 
-/** A reason without a row, such as one of a later release, counts as a warning. */
+/**
+ * Returns the severity, condition and remedy of a reason. One that is not in `reasonTable`, such as one of a later
+ * release, counts as a warning.
+ */
 export function lookUpReason(reason: string): ReasonRow {
-  index ??= new Map(
+  rowsByReason ??= new Map(
     Object.values<readonly ReasonGroup[]>(reasonTable)
       .flat()
       .flatMap(({ rows, ...group }) =>
         rows.flatMap(([names, , remedy]) => names.map((name) => [name, { ...group, remedy }] as const)),
       ),
   );
-  return index.get(reason) ?? { severity: 'warning', remedy: undefined };
+  return rowsByReason.get(reason) ?? { severity: 'warning', remedy: undefined };
 }

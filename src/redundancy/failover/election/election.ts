@@ -1,7 +1,7 @@
 import type { TrackedScriptSpec } from '#api';
 import {
   Caches,
-  isAnyDestination,
+  isPlaceholderVip,
   isEqualJson,
   harmlessReasons,
   type Cidr,
@@ -169,7 +169,7 @@ export class Election {
   isElsewhere(vip: IpAddress): boolean {
     // A service that intercepts whole networks has no VIP. Its clients may use any shared address as their gateway, so
     // it is elsewhere only if this director holds none.
-    if (isAnyDestination(vip)) return this.groups.length > 0 && !this.isMaster;
+    if (isPlaceholderVip(vip)) return this.groups.length > 0 && !this.isMaster;
     if (this.#router.policy.isGateway(vip)) return !this.gatewayBindings.some((held) => held.vip === vip);
     return this.#vips.has(vip) && !this.groups.some((group) => group.isMaster && group.vips.includes(vip));
   }
@@ -415,7 +415,7 @@ export class Election {
     const ips = this.#caches.memo(toIpSet, addresses, {});
     // An instance with only gateway addresses carries the responses of routed services, so every VIP counts in it.
     return addresses.some(({ ip }) => this.#vips.has(ip))
-      ? (vip) => ips.has(vip) || isAnyDestination(vip)
+      ? (vip) => ips.has(vip) || isPlaceholderVip(vip)
       : () => true;
   }
 

@@ -10,7 +10,7 @@ class Connection extends EventEmitter {
   constructor(budget: ConnectionBudget, remoteAddress: string) {
     super();
     this.remoteAddress = remoteAddress;
-    budget.take(this as unknown as Socket);
+    budget.admit(this as unknown as Socket);
   }
   destroy(): void {
     this.isOpen = false;

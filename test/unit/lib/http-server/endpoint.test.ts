@@ -13,10 +13,10 @@ import {
   makeCertificate,
   openEndpoint,
   textResponse,
-  type Endpoint,
+  type HttpEndpoint,
   type Page,
 } from '#http-server';
-import type { EndpointOptions } from '../../../../src/lib/http-server/open-endpoint.ts';
+import type { HttpEndpointOptions } from '../../../../src/lib/http-server/open-endpoint.ts';
 import { FakeTime } from '../kube/fake-time.ts';
 
 interface Answer {
@@ -35,8 +35,8 @@ const guarded: Page = { isPublic: false, respond: () => textResponse(200, 'guard
 async function start(
   t: TestContext,
   pages: Readonly<Record<string, Page>>,
-  more: Partial<EndpointOptions> = {},
-): Promise<{ readonly endpoint: Endpoint; readonly port: number }> {
+  more: Partial<HttpEndpointOptions> = {},
+): Promise<{ readonly endpoint: HttpEndpoint; readonly port: number }> {
   const endpoint = await openEndpoint({
     listen: { host: undefined, port: 0, ...more.listen },
     pages: new Map(Object.entries(pages)),

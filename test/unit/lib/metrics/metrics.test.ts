@@ -10,13 +10,19 @@ const definitions = {
     type: 'counter',
     help: 'Seeded.',
     labels: ['code'],
-    seeds: [{ code: 'a' }, { code: 'b' }],
+    initialSeries: [{ code: 'a' }, { code: 'b' }],
   },
   open_total: { type: 'counter', help: 'Not known before.', labels: ['name'] },
   level: { type: 'gauge', help: 'A level\\ of "water".' },
   levels: { type: 'gauge', help: 'Levels.', labels: ['where', 'what'] },
   took_seconds: { type: 'histogram', help: 'Time.', buckets: [0.1, 1] },
-  each_seconds: { type: 'histogram', help: 'Time.', labels: ['kind'], seeds: [{ kind: 'x' }], buckets: [1] },
+  each_seconds: {
+    type: 'histogram',
+    help: 'Time.',
+    labels: ['kind'],
+    initialSeries: [{ kind: 'x' }],
+    buckets: [1],
+  },
   far_seconds: { type: 'histogram', help: 'Counted elsewhere.', labels: ['kind'] },
   weights: { type: 'gauge', help: 'Of each server.', labels: ['virtual_service', 'real_server'] },
 } as const satisfies MetricDefinitions;
@@ -180,14 +186,14 @@ describe('metrics', () => {
   it('are prepared before each reading; what goes wrong then ends it', async () => {
     const metrics = new Metrics(definitions);
     let prepared = 0;
-    metrics.prepare(async () => {
+    metrics.beforeScrape(async () => {
       await Promise.resolve();
       prepared++;
     });
     metrics.provideValue('level', () => prepared);
     await read(metrics);
     assert.equal((await readSamples(metrics)).get('level'), 2);
-    metrics.prepare(() => Promise.reject(new Error('no')));
+    metrics.beforeScrape(() => Promise.reject(new Error('no')));
     await assert.rejects(read(metrics), /^Error: no$/);
   });
 
@@ -223,7 +229,7 @@ describe('the definitions', () => {
   });
 
   it('follow the conventions of Prometheus', () => {
-    for (const [name, { type, labels: names = [], buckets = [], seeds = [] }] of all) {
+    for (const [name, { type, labels: names = [], buckets = [], initialSeries = [] }] of all) {
       assert.match(name, /^lvs_(?:director|controller|switch|operator)_[a-z0-9_]+[a-z]$/);
       assert.equal(name.endsWith('_total'), type === 'counter', name);
       assert.doesNotMatch(name, /_(?:ms|milliseconds|minutes|kb|percent|count|sum|bucket)(?:_|$)/, name);
@@ -233,7 +239,7 @@ describe('the definitions', () => {
         buckets,
         buckets.toSorted((a, b) => a - b),
       );
-      for (const seed of seeds) assert.deepEqual(Object.keys(seed), names, name);
+      for (const seed of initialSeries) assert.deepEqual(Object.keys(seed), names, name);
     }
   });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RealServerResource } from '#api';
-import { Caches, runAtOnce } from '#base';
+import { Caches, runToCompletion } from '#base';
 import { acceptServices } from '../../../../../src/balancing/plan/desired/acceptance.ts';
 import { keyResources } from '../../../../../src/balancing/plan/desired/keyed-resources.ts';
 import { hostRulesOf } from '../../../../../src/balancing/plan/desired/host-rules.ts';
@@ -42,7 +42,7 @@ const reasonsOf = ({ rejections }: Pick<DesiredState, 'rejections'>) =>
 function acceptFresh(input: DesiredStateInput) {
   const caches = new Caches();
   const keyed = { ...input, ...keyResources(input, caches), lastAccepted: undefined };
-  return runAtOnce(acceptServices(keyed, hostRulesOf(keyed, caches), caches));
+  return runToCompletion(acceptServices(keyed, hostRulesOf(keyed, caches), caches));
 }
 
 describe('the limit of real server entries', () => {
