@@ -1,6 +1,6 @@
 import { maxAddresses } from '#api';
 import { isEqualJson, objectKey, pause, tryParseIpAddress, type IpAddress, type Timers } from '#base';
-import { gatewayController, type GatewayRecord, type ServiceRecord } from '#cluster';
+import { gatewayControllerName, type GatewayRecord, type ServiceRecord } from '#cluster';
 import type { StoreChange } from '#kube';
 import { namedAddresses } from './gateways/gateway-addresses.ts';
 import { gatewayServiceKeyOf } from './gateways/object-names.ts';
@@ -19,7 +19,10 @@ export function addressOwnersOf(
   const ofService = (service: ServiceRecord): AddressOwner =>
     serviceOwner(service, isOurService(service, servesWithoutClass));
   const ofGateway = (gateway: GatewayRecord): AddressOwner =>
-    gatewayOwner(gateway, gatewayClasses.store.get(gateway.className)?.controllerName === gatewayController);
+    gatewayOwner(
+      gateway,
+      gatewayClasses.store.get(gateway.className)?.controllerName === gatewayControllerName,
+    );
   const ofGateways = () =>
     [...gateways.store.values()].filter(({ isDeleting }) => !isDeleting).map(ofGateway);
   return {
@@ -80,7 +83,7 @@ function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwn
     ports,
     named: parseAll(named),
     published: parseAll(ingress.flatMap(({ ip }) => ip ?? [])),
-    assigned: parseAll(hints.assigned),
+    assigned: parseAll(hints.assignedAddresses),
     ...readForeignHints(service, named),
   };
 }

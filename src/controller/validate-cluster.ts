@@ -6,8 +6,8 @@ import {
   objectRefOf,
   parseResource,
   requestedAddresses,
-  warnOfEmptySelector,
-  warnOfPool,
+  findEmptySelectorWarning,
+  listPoolWarnings,
   type AddressPoolResource,
   type ChartValues,
   type FieldPath,
@@ -107,8 +107,10 @@ export function validateForCluster(
   addServices(reading, objectsByRef, report);
   for (const written of objectsByRef.values()) {
     const { kind, metadata, spec } = written.resource;
-    const poolWarnings = kind === 'AddressPool' ? warnOfPool({ metadata, spec }, true) : [];
-    for (const warning of kind === 'RealServer' ? [warnOfEmptySelector(spec) ?? []].flat() : poolWarnings)
+    const poolWarnings = kind === 'AddressPool' ? listPoolWarnings({ metadata, spec }, true) : [];
+    for (const warning of kind === 'RealServer'
+      ? [findEmptySelectorWarning(spec) ?? []].flat()
+      : poolWarnings)
       report(written, ['spec'], { ...warning, severity: 'warning' });
     if (kind !== 'RealServer' || spec.virtualServiceRef !== undefined) continue;
     const message =

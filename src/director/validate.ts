@@ -5,7 +5,7 @@ import {
   groupResources,
   readManifestPaths,
   CappedProblemList,
-  type Counts,
+  type SeverityCounts,
   type GroupedResources,
   type ManifestReading,
 } from '#manifests';
@@ -25,7 +25,7 @@ import { describeProblem, type FolderProblem } from './source/manifest-source.ts
 export interface Validation {
   readonly problems: readonly FolderProblem[];
   /** The number of further problems, which were left out of the list. */
-  readonly omitted: Counts;
+  readonly omitted: SeverityCounts;
   /** A summary such as `12 objects in 3 files`. */
   readonly summary: string;
   /** The parsed manifests, for validating objects that a director does not serve. */

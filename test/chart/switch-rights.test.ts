@@ -14,7 +14,7 @@ import {
   podType,
   secretType,
   serviceType,
-  switchServices,
+  switchServiceSelector,
   type ClusterConnection,
 } from '#cluster';
 import { AccessReview } from '../../src/lib/http-server/access-review.ts';
@@ -385,7 +385,7 @@ onRealServer(
       await until('nothing is left', async () => compute()?.configuration.listeners.length === 0);
       await until('nor is its Service', async () => {
         const { namespace } = switchAccount;
-        const { items } = await rig.client.listPage(serviceType, switchServices(namespace), {});
+        const { items } = await rig.client.listPage(serviceType, switchServiceSelector(namespace), {});
         return items.length === 0;
       });
     });

@@ -1,5 +1,5 @@
 /** The laws about what users are told. Each function returns a sentence for each violation. */
-import { formatObjectRef, isProgress } from '#api';
+import { formatObjectRef, isProgressCondition } from '#api';
 import { lookUpReason } from '#base';
 import { describeStatus } from '../../src/director/stats/describe-status.ts';
 import { sleep } from '../kernel/director-eyes.ts';
@@ -123,7 +123,7 @@ export async function judgeNewController(site: Site, restart: () => Promise<void
     [...(await site.cluster.readConditions())].flatMap(([object, conditions]) =>
       conditions
         // These two follow the clock.
-        .filter((one) => !isProgress(one))
+        .filter((one) => !isProgressCondition(one))
         .map(
           ({ type, status, reason, lastTransitionTime }) =>
             `${object} ${type}=${status} ${reason} ${lastTransitionTime}`,

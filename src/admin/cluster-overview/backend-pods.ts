@@ -1,7 +1,7 @@
 import { formatObjectRef } from '#api';
 import { compareText, objectKey } from '#base';
 import { endpointSliceType, parseEndpointSlice, type EndpointSliceRecord } from '#cluster';
-import type { BackendOverview, BackendPod, Gap, RouteOverview } from '#overview';
+import type { BackendOverview, BackendPod, MissingData, RouteOverview } from '#overview';
 import type { RouteRecord } from './records.ts';
 import { gapsOf, type Watches } from './watches.ts';
 
@@ -9,7 +9,7 @@ export interface BackendPods {
   /** Returns the route with the pods of each of its backends. */
   readonly addTo: (route: RouteOverview) => RouteOverview;
   /** What could not be read, for example because the user lacks a permission. */
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly MissingData[];
 }
 
 /** Reads the pods behind the backends of some routes from the EndpointSlices of their namespaces. */

@@ -1,6 +1,6 @@
 import { fieldsOf, listOf, textOf } from '#cluster';
 import { isKubeError, type KubeClient, type ResourceType } from '#kube';
-import type { Gap } from '#overview';
+import type { MissingData } from '#overview';
 import { usualNamespace } from './read-cluster.ts';
 import type { LeaseRecord } from './records.ts';
 
@@ -33,7 +33,7 @@ export async function findControllerNamespace(
  * Returns a gap if no Lease is in the controller's usual namespace, for a user who may not read the ClusterRoleBinding.
  * If the controller has no Lease, a search of all namespaces finds only Leases that tenants have created.
  */
-export function gapsOfUnverifiedLeases(leases: readonly LeaseRecord[]): readonly Gap[] {
+export function gapsOfUnverifiedLeases(leases: readonly LeaseRecord[]): readonly MissingData[] {
   const [lease] = leases;
   if (lease === undefined || leases.some(({ namespace }) => namespace === usualNamespace)) return [];
   return [

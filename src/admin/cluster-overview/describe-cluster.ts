@@ -1,4 +1,4 @@
-import { formatObjectRef, objectRefOf, warnOfEmptySelector, readWarnings, type ObjectRef } from '#api';
+import { formatObjectRef, objectRefOf, findEmptySelectorWarning, readWarnings, type ObjectRef } from '#api';
 import { compareText, formatCidr, formatTime, objectKey, parseObjectKey } from '#base';
 import { gatewayType, isOwnerOfType, serviceType } from '#cluster';
 import { isOurListenerSet } from '#controller';
@@ -6,7 +6,7 @@ import {
   findService,
   isAttachedKind,
   type ExplainedState,
-  type Gap,
+  type MissingData,
   type Overview,
   type OverviewQuery,
   type PoolOverview,
@@ -283,7 +283,7 @@ function problemsOfPool(pool: PoolRecord): readonly ReportedProblem[] {
   if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciled(object)];
   if (ready.status !== 'True') return [problemOf('error', object, ready)];
   const outsidePool = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
-  const emptySelector = warnOfEmptySelector(pool.spec);
+  const emptySelector = findEmptySelectorWarning(pool.spec);
   const statusWarnings = readWarnings(pool.status.conditions).filter(
     ({ reason }) => reason !== emptySelector?.reason,
   );
@@ -355,7 +355,7 @@ function problemsOfMissingGateways(
 function gapsOfCluster(
   { leases, gatewayApi, ...coreListings }: ClusterObjects,
   { focus }: OverviewQuery,
-): readonly Gap[] {
+): readonly MissingData[] {
   const gaps = [
     ...Object.values(coreListings).flatMap((listing) => gapsOf(listing)),
     ...gapsOf(leases, 'whether the controller works').map((gap) => withNamespaceHint(gap, 'controller')),
@@ -386,7 +386,7 @@ function gapsOfCluster(
   return [...gaps, ...listings.flatMap((listing) => gapsOf(listing))];
 }
 
-function truncatedGap(realServer: RealServerRecord): Gap {
+function truncatedGap(realServer: RealServerRecord): MissingData {
   const { endpoints, counts } = realServer.status;
   const message = `The status of ${formatObjectRef(objectRefOf(realServer))} lists only ${endpoints.length} of its ${counts?.endpoints} endpoints.`;
   return { subject: 'real servers', reason: 'Truncated', message };

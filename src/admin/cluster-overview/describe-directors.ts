@@ -3,7 +3,7 @@ import {
   formatObjectRef,
   isSplitBrain,
   isFaultCondition,
-  listDestinations,
+  listVipsOrNetworks,
   readRankReason,
 } from '#api';
 import { clientsFailing } from '#director';
@@ -106,7 +106,7 @@ export function serviceOnDirector(
   if (rejection !== undefined) return withState('NotReady', rejection);
   const programmed = conditionOf(status.conditions, 'Programmed');
   if (programmed === undefined) return withState('Unknown', noReport);
-  if (listDestinations(status).length === 0) return withState('NotReady', programmed);
+  if (listVipsOrNetworks(status).length === 0) return withState('NotReady', programmed);
   if (programmed.reason === 'DirectorsPending' || status.counts?.programmed === 0)
     return withState('Unknown', programmed);
   const portDown = report.warnings.find(({ object, reason }) => object === key && reason === 'PortDown');

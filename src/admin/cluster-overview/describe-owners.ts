@@ -5,7 +5,7 @@
 import type { ObjectRef } from '#api';
 import { objectKey, type Reason } from '#base';
 import {
-  gatewayController,
+  gatewayControllerName,
   type GatewayClassRecord,
   type GatewayRecord,
   type ListenerSetRecord,
@@ -104,7 +104,7 @@ export function describeGateway(
       gateway.listeners,
     );
   const controller = classes?.find((gatewayClass) => gatewayClass.name === className)?.controllerName;
-  if (generated === undefined && classes !== undefined && controller !== gatewayController) {
+  if (generated === undefined && classes !== undefined && controller !== gatewayControllerName) {
     return controller === undefined
       ? describeClasslessGateway(base, gateway, classes)
       : describeForeignService(
@@ -196,7 +196,7 @@ function describeClasslessGateway(
     message,
   );
   const ourClassNames = classes
-    .filter(({ controllerName }) => controllerName === gatewayController)
+    .filter(({ controllerName }) => controllerName === gatewayControllerName)
     .map(({ name }) => name);
   const remedy =
     ourClassNames.length === 0

@@ -2,7 +2,7 @@
 import type { Condition, ObjectRef } from '#api';
 import { objectKey, parseObjectKey } from '#base';
 import {
-  gatewayController,
+  gatewayControllerName,
   gatewayType,
   type GatewayRecord,
   type ListenerSetRecord,
@@ -55,7 +55,7 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
   if (derived !== undefined)
     return { route: { object, hostnames, backends, ...derived.explained }, problems: derived.problems };
   const conditions = parents
-    .filter(({ controllerName }) => controllerName === gatewayController)
+    .filter(({ controllerName }) => controllerName === gatewayControllerName)
     .filter(
       ({ parentRef }) =>
         parent === undefined ||

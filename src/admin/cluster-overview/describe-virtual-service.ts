@@ -1,9 +1,9 @@
 import {
   blocksReady,
-  describeRequest,
+  summarizeSpec,
   hasWorkingPort,
   isRealServerWarning,
-  listDestinations,
+  listVipsOrNetworks,
   objectRefOf,
   isStalled,
 } from '#api';
@@ -42,8 +42,8 @@ export function describeVirtualService(
     object: objectRefOf(virtualService),
     virtualServices: [metadata.name],
     ...stateOf(problems, conditionOf(conditions, 'Ready') ?? { reason: 'Ready', message: '' }),
-    requested: describeRequest(spec),
-    addresses: listDestinations(status).map(({ ip, pool }) => ({ ip, pool })),
+    requested: summarizeSpec(spec),
+    addresses: listVipsOrNetworks(status).map(({ ip, pool }) => ({ ip, pool })),
     ports: status.ports.map(formatPort),
     scheduler: spec.scheduler,
     conditions,
@@ -82,7 +82,7 @@ function problemsOf(
   const rejection =
     conditionOf(conditions, 'Accepted', 'False') ?? conditionOf(conditions, 'AddressAssigned', 'False');
   // Without an address, directors and servers do not matter yet.
-  if (rejection !== undefined && listDestinations(status).length === 0)
+  if (rejection !== undefined && listVipsOrNetworks(status).length === 0)
     return [problemOf('error', object, rejection)];
   const inUse = conditionOf(conditions, 'AddressInUse', 'True');
   const programmed = conditionOf(conditions, 'Programmed', 'False');

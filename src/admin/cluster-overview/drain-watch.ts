@@ -2,8 +2,8 @@ import { formatTime, objectKey } from '#base';
 import {
   directorType,
   endpointSliceType,
-  gatewayController,
-  livePods,
+  gatewayControllerName,
+  livePodSelector,
   parseEndpointSlice,
   podParser,
   podType,
@@ -188,7 +188,7 @@ export class DrainWatch {
       read(virtualServiceType, readVirtualService),
       read(realServerType, readRealServer),
       watches.read(directorType, readDirector),
-      kind === 'Pod' ? watches.read(podType, this.#parsePod, { ...livePods, namespace }) : undefined,
+      kind === 'Pod' ? watches.read(podType, this.#parsePod, { ...livePodSelector, namespace }) : undefined,
       kind === 'Pod' ? watches.read(endpointSliceType, parseEndpointSlice, { namespace }) : undefined,
     ]);
     const snapshot: DrainSnapshot = {
@@ -261,5 +261,5 @@ export class DrainWatch {
 /** An Ingress counts unless it is known to be another controller's. */
 function isOurRoute({ derived, parents }: RouteRecord): boolean {
   if (derived !== undefined) return !['OtherClass', 'ClassNotFound'].includes(derived.explained.reason);
-  return parents.some(({ controllerName }) => controllerName === gatewayController);
+  return parents.some(({ controllerName }) => controllerName === gatewayControllerName);
 }

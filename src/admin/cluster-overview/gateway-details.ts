@@ -6,7 +6,7 @@ import {
   formatStatsArguments,
   withBackendResponses,
   withResponses,
-  type Gap,
+  type MissingData,
   type ListenerResponses,
   type Overview,
   type OverviewQuery,
@@ -93,7 +93,7 @@ export class GatewayDetails {
    */
   async #askSwitches(
     gateways: readonly ObjectRef[],
-  ): Promise<{ readonly switches: readonly Listeners[]; readonly gaps: readonly Gap[] }> {
+  ): Promise<{ readonly switches: readonly Listeners[]; readonly gaps: readonly MissingData[] }> {
     const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
     if (timeoutMs === 0) return { switches: [], gaps: [] };
     const focus = gateways.map(objectKey);

@@ -1,5 +1,5 @@
 import { objectKey } from '#base';
-import { directorPods, podType, type ClusterConnection } from '#cluster';
+import { directorPodSelector, podType, type ClusterConnection } from '#cluster';
 import {
   findService,
   formatStatsArguments,
@@ -10,7 +10,7 @@ import {
   type ConnectionQuery,
   type DirectorStats,
   type StatsQuery,
-  type Gap,
+  type MissingData,
   type Overview,
   type OverviewQuery,
 } from '#overview';
@@ -96,7 +96,10 @@ export class LiveFigures {
   }
 
   /** Searches the connections of all directors. Returns the response of each, or why there is none. Never rejects. */
-  async search({ directors }: Overview, query: ConnectionQuery): Promise<readonly (ConnectionList | Gap)[]> {
+  async search(
+    { directors }: Overview,
+    query: ConnectionQuery,
+  ): Promise<readonly (ConnectionList | MissingData)[]> {
     const { connection, liveTimeoutMs } = this.#options;
     const subject = 'connections';
     if (liveTimeoutMs === 0)
@@ -147,7 +150,7 @@ export class LiveFigures {
   async #readPods() {
     const { directorNamespace: configuredNamespace } = this.#options;
     const read = (namespace: string | undefined) =>
-      this.#watches.read(podType, readDirectorPod, { ...directorPods(''), namespace });
+      this.#watches.read(podType, readDirectorPod, { ...directorPodSelector(''), namespace });
     const pods = await read(configuredNamespace);
     if (!isForbidden(pods) || configuredNamespace !== undefined) return pods;
     const usualPods = await read(usualNamespace);
@@ -193,7 +196,7 @@ function withResults(overview: Overview, results: readonly FeedResult<DirectorSt
   return withStats({ ...overview, directors, gaps: [...remainingGaps, ...gaps.values()] }, stats);
 }
 
-function notRunningGap(director: string): Gap {
+function notRunningGap(director: string): MissingData {
   return {
     subject: gapSubject,
     director,
@@ -202,7 +205,7 @@ function notRunningGap(director: string): Gap {
   };
 }
 
-function ambiguousGap(namespaces: readonly string[]): Gap {
+function ambiguousGap(namespaces: readonly string[]): MissingData {
   const message = `The namespaces ${namespaces.join(' and ')} have pods of directors. Choose one with --director-namespace.`;
   return { subject: gapSubject, reason: 'Unreadable', message };
 }

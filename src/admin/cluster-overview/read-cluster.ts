@@ -10,7 +10,7 @@ import {
   ingressClassType,
   ingressType,
   listenerSetType,
-  loadBalancerServices,
+  loadBalancerServiceSelector,
   parseGateway,
   parseGatewayClass,
   parseIngress,
@@ -72,7 +72,7 @@ export async function readCluster(
     await Promise.all([
       watches.read(virtualServiceType, readVirtualService, { namespace }),
       watches.read(realServerType, readRealServer, { namespace }),
-      watches.read(serviceType, parseService, { ...loadBalancerServices, namespace }),
+      watches.read(serviceType, parseService, { ...loadBalancerServiceSelector, namespace }),
       watches.read(directorType, readDirector),
       watches.read(addressPoolType, readPool),
       readEvents(watches, namespace, focus?.kind === gatewayType.kind),

@@ -1,18 +1,18 @@
 import { formatErrorForUser } from '#base';
 import { fieldsOf, type ClusterConnection, type DirectorPodRecord } from '#cluster';
 import { isKubeError, LineSplitter } from '#kube';
-import type { Gap } from '#overview';
+import type { MissingData } from '#overview';
 import { forbiddenGap } from './watches.ts';
 
 /** Live figures, or a gap that says why they are missing from the overview. */
-export type FeedResult<Stats> = { readonly stats: Stats } | { readonly gap: Gap };
+export type FeedResult<Stats> = { readonly stats: Stats } | { readonly gap: MissingData };
 
 /** A director or an L7 switch. */
 export interface StatsSender<Stats> {
   /** Such as `Director node-1`. */
   readonly title: string;
   /** What is missing without its figures. */
-  readonly about: Pick<Gap, 'subject' | 'director'>;
+  readonly about: Pick<MissingData, 'subject' | 'director'>;
   readonly pod: Pick<DirectorPodRecord, 'namespace' | 'name'>;
   readonly container: string;
   /** The arguments of `lvs-operator` for one reading. */
@@ -77,7 +77,7 @@ export class StatsFeed<Stats> {
   }
 
   /** @returns why the program failed. Never rejects. */
-  async #exec(): Promise<{ readonly gap: Gap } | undefined> {
+  async #exec(): Promise<{ readonly gap: MissingData } | undefined> {
     const { connection, sender, timeoutMs, intervalMs = 0, signal } = this.#options;
     const { pod, container } = sender;
     const timeout = new AbortController();
@@ -143,7 +143,7 @@ export class StatsFeed<Stats> {
     return ['lvs-operator', ...sender.args.toSpliced(1, 0, ...stream)];
   }
 
-  #gap(reason: Gap['reason'], detail: string): { readonly gap: Gap } {
+  #gap(reason: MissingData['reason'], detail: string): { readonly gap: MissingData } {
     const { about, title } = this.#options.sender;
     return { gap: { ...about, reason, message: `${title} ${detail}` } };
   }
@@ -156,7 +156,7 @@ export class StatsFeed<Stats> {
 async function findDenial(
   { client }: ClusterConnection,
   { pod: { namespace, name }, about }: StatsSender<unknown>,
-): Promise<Gap | undefined> {
+): Promise<MissingData | undefined> {
   const isDenied = async (verb: string): Promise<boolean> => {
     const resourceAttributes = { verb, resource: 'pods', subresource: 'exec', namespace, name };
     const review = await client.transport

@@ -2,7 +2,7 @@ import { apiGroup } from '#api';
 import { LvsError, type ErrorCode, type Logger } from '#base';
 import { watchKind, type ClusterConnection, type WatchedKind } from '#cluster';
 import type { KubeObject, ListOptions, MalformedObject, ResourceType } from '#kube';
-import type { Gap } from '#overview';
+import type { MissingData } from '#overview';
 
 /** The objects of one kind, as far as they can be read. */
 export interface Listing<T> {
@@ -91,7 +91,7 @@ function failureOf(code: ErrorCode | undefined, message: string): Failure {
 export function gapsOf(
   { type, namespace, isKnown, failure }: Listing<unknown>,
   subject = pluralOf(type),
-): readonly Gap[] {
+): readonly MissingData[] {
   if (failure === undefined) return [];
   if (failure.kind === 'Absent') {
     const message = `The cluster lacks the CRD ${type.plural}.${type.group}. Apply the CRDs of your release.`;
@@ -109,16 +109,16 @@ export function gapsOf(
  * If a gap asks for a permission in all namespaces, adds the hint that the namespace of the controller or the directors
  * is enough.
  */
-export function withNamespaceHint(gap: Gap, owner: 'controller' | 'director'): Gap {
+export function withNamespaceHint(gap: MissingData, owner: 'controller' | 'director'): MissingData {
   if (gap.permission === undefined || gap.permission.namespace !== undefined) return gap;
   return { ...gap, message: `${gap.message} That of the ${owner}s is enough: see --${owner}-namespace.` };
 }
 
 export function forbiddenGap(
   subject: string,
-  permission: NonNullable<Gap['permission']>,
+  permission: NonNullable<MissingData['permission']>,
   isNamespaced = true,
-): Gap {
+): MissingData {
   const { verb, resource, namespace } = permission;
   const where =
     namespace === undefined ? (isNamespaced ? ' in all namespaces' : '') : ` in namespace ${namespace}`;

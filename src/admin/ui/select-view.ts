@@ -2,7 +2,7 @@
 import type { ObjectRef } from '#api';
 import { tryParseIpAddress } from '#base';
 import {
-  describeProof,
+  describeServingProof,
   isMeantToServe,
   type DirectorOverview,
   type ReportedProblem,
@@ -159,7 +159,7 @@ function viewService(
   return {
     ...service,
     id,
-    proof: describeProof(service),
+    proof: describeServingProof(service),
     history: readTrafficHistory(history, id),
     // Within a page, a row keeps its place when its state changes.
     servers: { ...position, items: items.toSorted(compareNames).map(viewServer) },

@@ -1,7 +1,7 @@
 /** What the browser gets for one screen. Server and page come from one build, so this is no public format. */
 import type {
   DirectorOverview,
-  Gap,
+  MissingData,
   Overview,
   OverviewEvent,
   PoolOverview,
@@ -72,7 +72,7 @@ export interface View {
   readonly staleness: string | undefined;
   readonly windowMs: number;
   readonly times: readonly number[];
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly MissingData[];
   /** Those of the open service, or all that match the search. */
   readonly problems: Paged<ProblemView>;
   readonly totals: {

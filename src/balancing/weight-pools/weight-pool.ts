@@ -1,4 +1,4 @@
-import { fixesGroupShares, hasOwnRamp, isRampedByDirectors, type VirtualServiceSpec } from '#api';
+import { keepsGroupShares, hasOwnRamp, isRampedByDirectors, type VirtualServiceSpec } from '#api';
 import { isEqualJson, type Problem } from '#base';
 import type { ContainerResources } from '#cluster';
 import { effectiveWeightOf, advisedWeightUnit } from '#plan';
@@ -311,7 +311,7 @@ export class WeightPool {
       name,
       title: server.podName ?? server.address,
       configuredWeight: startWeight,
-      group: fixesGroupShares(this.#spec) ? server.group : undefined,
+      group: keepsGroupShares(this.#spec) ? server.group : undefined,
       state: isServing ? 'Serving' : 'Drained',
       ...(resources?.cpuLimit === undefined ? {} : { cpuLimitCores: resources.cpuLimit }),
       ...(resources?.cpuRequest === undefined ? {} : { cpuRequestCores: resources.cpuRequest }),

@@ -245,7 +245,7 @@ function createEngine({
     directorsRamp,
     countsRequests,
     countsConnections: !isRoundRobin,
-    countsClosed: schedulerTraits(scheduler)?.countsClosed === true,
+    countsClosed: schedulerTraits(scheduler)?.countsInactive === true,
   });
 }
 

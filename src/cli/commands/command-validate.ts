@@ -1,7 +1,7 @@
 import { formatCount } from '#base';
 import { validateForCluster } from '#controller';
 import { validateManifests } from '#director';
-import { readManifestPaths, type Counts, type Severity, type ManifestReading } from '#manifests';
+import { readManifestPaths, type SeverityCounts, type Severity, type ManifestReading } from '#manifests';
 import { formatPrintableJson } from '#overview';
 import { validateRoutes } from '#switch';
 import { requireOneOf, UsageError, type Command, type CommandIo } from '../command.ts';
@@ -132,7 +132,7 @@ interface ValidationResult {
   readonly ingresses?: IngressResults;
   readonly seemsForCluster?: boolean;
   readonly summary: string;
-  readonly omitted: Counts;
+  readonly omitted: SeverityCounts;
   readonly problems: readonly {
     readonly where: string;
     readonly severity: Severity;

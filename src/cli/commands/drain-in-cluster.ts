@@ -5,7 +5,7 @@ import { DrainWatch, type DrainTarget } from '#cluster-overview';
 import {
   directorType,
   drainAnnotation,
-  livePods,
+  livePodSelector,
   nodeType,
   podParser,
   podType,
@@ -140,7 +140,7 @@ async function patchAddress(
       spec: { drainedAddresses: after.length === 0 ? null : after },
     });
   }
-  const pods = changed.length > 0 ? [] : (await list(podType, livePods)).map(podParser());
+  const pods = changed.length > 0 ? [] : (await list(podType, livePodSelector)).map(podParser());
   for (const { name } of pods.filter(({ ips }) => ips.includes(ip)))
     await patch(podType, name, annotationPatch(drain));
   return changed.length > 0 ? changed : undefined;

@@ -1,4 +1,4 @@
-import { adviseOnSharedServers, formatObjectRef, type NatEntry } from '#api';
+import { listSharedServerWarnings, formatObjectRef, type NatEntry } from '#api';
 import type { Overview, OverviewSource, ReportedProblem, ServiceOverview } from '#overview';
 
 /** Above this number, reading the servers of all services would slow the command down. */
@@ -24,7 +24,7 @@ export async function adviseOnService(
       ? await source.read(query).catch(() => undefined)
       : undefined;
   const others = namespaceOverview?.services.filter(isOther).flatMap(listEntries) ?? [];
-  return adviseOnSharedServers([...ownEntries, ...others])
+  return listSharedServerWarnings([...ownEntries, ...others])
     .filter(({ owner }) => owner === object)
     .map(({ reason, message }) => ({ severity: 'warning', reason, message, object, service: object }));
 }

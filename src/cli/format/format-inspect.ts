@@ -3,7 +3,7 @@ import { formatCount, objectKey } from '#base';
 import {
   compareStates,
   describeForwarding,
-  describeProof,
+  describeServingProof,
   formatErrorShare,
   formatResponses,
   sumRealServers,
@@ -65,7 +65,7 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
       ],
       ['Traffic', traffic && formatTraffic(traffic)],
       ['HTTP', service.responses && formatResponses(service.responses)],
-      ['Proven', describeProof(service)],
+      ['Proven', describeServingProof(service)],
       ['Served as', isGenerated ? `VirtualService ${virtualServices.join(', ')}` : undefined],
       ['Defined in', location],
     ]),

@@ -1,4 +1,4 @@
-import { formatOmitted, CappedProblemList, type Counts, type Severity } from '#manifests';
+import { formatOmitted, CappedProblemList, type SeverityCounts, type Severity } from '#manifests';
 
 /**
  * Returns a line for each of the first problems, and one that counts the rest.
@@ -12,7 +12,7 @@ export function formatProblems(
     readonly isAlwaysListed?: boolean;
   }[],
   label: (severity: Severity) => string = () => '',
-  omitted: Partial<Counts> = {},
+  omitted: Partial<SeverityCounts> = {},
 ): string {
   const lines = new CappedProblemList<string>();
   lines.addOmitted(omitted);

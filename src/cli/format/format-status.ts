@@ -6,7 +6,7 @@ import {
   isAttachedKind,
   isMeantToServe,
   type ExplainedState,
-  type Gap,
+  type MissingData,
   type Overview,
   type ReportedProblem,
 } from '#overview';
@@ -44,7 +44,7 @@ export function isClusterHealthy({ problems, gaps }: Overview): boolean {
   return !problems.some(({ severity }) => severity === 'error') && !gaps.some(isFailure);
 }
 
-function isFailure({ reason }: Gap): boolean {
+function isFailure({ reason }: MissingData): boolean {
   return reason === 'NotResponding' || reason === 'NotRunning' || reason === 'Unreadable';
 }
 
@@ -94,7 +94,7 @@ function subjectsOf(problems: readonly ReportedProblem[]): readonly string[] {
   return [...new Set(subjects)];
 }
 
-function formatGaps(gaps: readonly Gap[]): string {
+function formatGaps(gaps: readonly MissingData[]): string {
   if (gaps.length === 0) return '';
   // Missing permissions for the Gateway API are joined, because the five kinds of routes would take five lines.
   const gapGroups = Map.groupBy(gaps, ({ permission, message }) =>

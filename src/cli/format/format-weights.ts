@@ -1,5 +1,5 @@
 import {
-  countsConnections,
+  usesConnectionCounts,
   readRealServerStatus,
   readVirtualServiceStatus,
   findLoadWeightProblem,
@@ -113,7 +113,7 @@ function formatMetrics({ metrics }: WeightsExplanation): readonly string[] {
 }
 
 function formatDirectors({ directors, policy }: WeightsExplanation): string {
-  if (!countsConnections(policy)) return 'not used by this policy';
+  if (!usesConnectionCounts(policy)) return 'not used by this policy';
   const working = directors.filter(({ failure }) => failure === undefined).map(({ name }) => name);
   const failures = directors.flatMap(({ name, failure }) =>
     failure === undefined ? [] : [`${name} fails: ${failure}`],

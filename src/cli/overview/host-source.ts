@@ -18,7 +18,7 @@ import {
   type ConnectionList,
   type DirectorStats,
   type ExplainedState,
-  type Gap,
+  type MissingData,
   type Overview,
   type OverviewQuery,
   type OverviewSource,
@@ -111,10 +111,10 @@ function withOtherServices(stats: DirectorStats, stored: OverviewParts | undefin
 /** Falls back to the status file, and says why live figures are missing. */
 function fallBackToStatusFile(
   stored: OverviewParts | undefined,
-  { reason, cause }: Pick<Gap, 'reason'> & { readonly cause: string },
+  { reason, cause }: Pick<MissingData, 'reason'> & { readonly cause: string },
 ): OverviewParts | undefined {
   if (stored === undefined && reason === 'NotRunning') return undefined;
-  const gap: Gap = {
+  const gap: MissingData = {
     subject: 'live figures',
     director: hostname(),
     reason,
@@ -176,7 +176,7 @@ function findTruncated({
   failing,
   drains,
   problems,
-}: DirectorStatus): readonly Gap[] {
+}: DirectorStatus): readonly MissingData[] {
   const lists = [
     ['VirtualServices', virtualServices.length, counts.virtualServices],
     ['failing servers', failing.length, counts.failing],

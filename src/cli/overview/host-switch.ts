@@ -5,7 +5,7 @@ import {
   compareStates,
   withResponses,
   type ExplainedState,
-  type Gap,
+  type MissingData,
   type Overview,
   type ReportedProblem,
   type ServiceOverview,
@@ -116,7 +116,7 @@ function problemOf({ reason, message }: ExplainedState, { source }: Overview): R
 async function askSwitch(
   stateDirectory: string,
   query: StatsQuery,
-): Promise<{ readonly stats: readonly ListenerStats[]; readonly gaps: readonly Gap[] }> {
+): Promise<{ readonly stats: readonly ListenerStats[]; readonly gaps: readonly MissingData[] }> {
   if (query.detail !== 'RealServers' && query.focus.length === 0) return { stats: [], gaps: [] };
   const response = await askStats(switchFolderOf(stateDirectory), query);
   if ('line' in response)

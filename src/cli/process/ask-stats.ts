@@ -1,9 +1,9 @@
-import type { Gap, StatsQuery } from '#overview';
+import type { MissingData, StatsQuery } from '#overview';
 import { askControlSocket, controlSocketFile } from './control-socket.ts';
 
 /** The JSON text of the figures, or why there is none, as the end of a sentence. */
 export type StatsResponse =
-  { readonly line: string } | { readonly reason: Gap['reason']; readonly cause: string };
+  { readonly line: string } | { readonly reason: MissingData['reason']; readonly cause: string };
 
 /**
  * Asks the process of a state directory for its live figures.

@@ -1,4 +1,4 @@
-import { countPoolAddresses, warnOfPool, type AddressPoolResource, type AddressPoolStatus } from '#api';
+import { countPoolAddresses, listPoolWarnings, type AddressPoolResource, type AddressPoolStatus } from '#api';
 import { isEqualJson, objectKey, type IpAddress, type ObjectKey, type Problem } from '#base';
 import { compilePools, type AddressRecords } from '#plan';
 import { reportedProblems, type LiveDirector } from '../directors/live-directors.ts';
@@ -31,7 +31,7 @@ export function addPoolWarnings(
   for (const { entry } of addressPools) {
     const decision = all.get(entry.key);
     const warnings = reportedProblems(directors, `AddressPool ${entry.key}`).concat(
-      warnOfPool(entry.object, possibleHolders.length > 1),
+      listPoolWarnings(entry.object, possibleHolders.length > 1),
     );
     if (decision !== undefined && warnings.length > 0) all.set(entry.key, { ...decision, warnings });
   }

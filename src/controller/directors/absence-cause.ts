@@ -1,6 +1,6 @@
 import {
   readDirectorStatus,
-  isProgress,
+  isProgressCondition,
   type Condition,
   type UndatedCondition,
   type DirectorResource,
@@ -79,7 +79,8 @@ export function absentConditions(
   // Conditions that exist only at times (Warnings, Reconciling, Stalled) are dropped, because a director of 0.3.0
   // cannot remove a condition in which the controller owns a field.
   const others = stored.filter(
-    (condition) => condition.type !== 'Ready' && condition.type !== 'Warnings' && !isProgress(condition),
+    (condition) =>
+      condition.type !== 'Ready' && condition.type !== 'Warnings' && !isProgressCondition(condition),
   );
   return [
     { type: 'Ready', status: isKnown ? 'False' : 'Unknown', reason, message },

@@ -4,7 +4,7 @@ import {
   directorType,
   fieldsOf,
   listOf,
-  loadBalancerServices,
+  loadBalancerServiceSelector,
   parseService,
   podType,
   realServerType,
@@ -113,7 +113,7 @@ async function awaitStatuses({
       const lists = await Promise.all(types.map((type) => client.listPage(type, {}, {})));
       const objects = lists.flatMap(({ items }) => items as readonly KubeObject[]);
       const owners = new Set(objects.flatMap(ownerUids));
-      const services = await client.listPage(serviceType, loadBalancerServices, {});
+      const services = await client.listPage(serviceType, loadBalancerServiceSelector, {});
       const published = (services.items as readonly KubeObject[])
         .map(parseService)
         // A Service that came from MetalLB keeps its address in its status, so it is not waited for. If it has no

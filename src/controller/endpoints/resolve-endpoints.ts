@@ -1,6 +1,6 @@
 import {
-  warnOfEmptySelector,
-  warnOfAnnotations,
+  findEmptySelectorWarning,
+  listAnnotationWarnings,
   type EndpointPhase,
   type LabelSelector,
   type RealServerResource,
@@ -128,8 +128,8 @@ export function resolveEndpoints(realServer: RealServerResource, lookup: Endpoin
     refused: partial.refused.toSorted((a, b) => compareText(a.address, b.address)),
     absence: endpoints.size === 0 ? partial.absence : undefined,
     warnings: oneForEachReason([
-      warnOfEmptySelector(realServer.spec),
-      ...warnOfAnnotations('RealServer', realServer.metadata),
+      findEmptySelectorWarning(realServer.spec),
+      ...listAnnotationWarnings('RealServer', realServer.metadata),
       ...partial.warnings,
     ]),
   };

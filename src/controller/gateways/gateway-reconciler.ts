@@ -14,7 +14,7 @@ import {
   backendTlsPolicyType,
   caCertificatesKey,
   gatewayClassType,
-  gatewayController,
+  gatewayControllerName,
   gatewayType,
   ingressType,
   listenerSetType,
@@ -214,7 +214,7 @@ export class GatewayReconciler {
     entry: StoreEntry<GatewayClassRecord> | undefined,
     signal: AbortSignal,
   ): Promise<WorkResult> {
-    if (entry?.object.controllerName !== gatewayController) return done;
+    if (entry?.object.controllerName !== gatewayControllerName) return done;
     const { object: gatewayClass } = entry;
     const status = classStatus(gatewayClass, {
       problem: problemOfParameters(gatewayClass, this.#options.kinds.balancingPolicies.store),
@@ -238,7 +238,7 @@ export class GatewayReconciler {
    */
   #isOfOurClass({ className }: GatewayRecord): boolean | undefined {
     const found = this.#options.kinds.gatewayClasses.store.get(className);
-    return found && found.controllerName === gatewayController;
+    return found && found.controllerName === gatewayControllerName;
   }
 
   async #reconcileGateway(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {

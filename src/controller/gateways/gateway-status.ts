@@ -1,10 +1,10 @@
 import {
   isRealServerWarning,
   readVirtualServiceStatus,
-  isProgress,
+  isProgressCondition,
   readWarnings,
   warningsCondition,
-  withProgress,
+  withProgressCondition,
   isStalled,
   type VirtualServiceResource,
   type VirtualServiceStatus,
@@ -98,7 +98,7 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
     observedGeneration: generation,
   };
   return {
-    conditions: withProgress(conditions, blocker, { stored: status.conditions, now }),
+    conditions: withProgressCondition(conditions, blocker, { stored: status.conditions, now }),
     addresses: isClosed ? [] : addressesOf(status.addresses, serviceStatus),
     listeners: listeners
       .filter(isOfGatewaySpec)
@@ -156,7 +156,7 @@ export function withoutAddresses(
   const conditions = withConditions(status.conditions, [desiredCondition], { generation, now });
   // The next controller would never remove Reconciling or Stalled.
   return {
-    conditions: conditions.filter((condition) => !isProgress(condition)),
+    conditions: conditions.filter((condition) => !isProgressCondition(condition)),
     addresses: [],
     listeners: [],
   };
@@ -176,7 +176,7 @@ const transientTypes: readonly string[] = [
  */
 function toBlocker({ reason, message }: Problem, serviceStatus: VirtualServiceStatus | undefined): Blocker {
   const cause = serviceStatus?.conditions.find(
-    (condition) => isProgress(condition) && condition.message === message,
+    (condition) => isProgressCondition(condition) && condition.message === message,
   );
   const mayEnd =
     cause === undefined ? reason === 'Pending' || reason === 'NoResources' : cause.type === 'Reconciling';

@@ -1,7 +1,7 @@
 import { apiGroup } from '#api';
 import { isEqualJson, objectKey, parseObjectKey, type Clock, type ObjectKey, type Problem } from '#base';
 import {
-  gatewayController,
+  gatewayControllerName,
   ingressType,
   passwordsReportKey,
   type GatewayRecord,
@@ -186,7 +186,7 @@ export class IngressReconciler {
   /** Whether we serve a Gateway. One that has addresses stays served while its class is missing. */
   #isServedByUs({ className, addresses, isDeleting }: ReturnType<typeof addressOutline>): boolean {
     const found = this.#options.kinds.gatewayClasses.store.get(className);
-    return !isDeleting && (found ? found.controllerName === gatewayController : addresses.length > 0);
+    return !isDeleting && (found ? found.controllerName === gatewayControllerName : addresses.length > 0);
   }
 }
 

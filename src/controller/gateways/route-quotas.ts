@@ -1,5 +1,5 @@
 import { isSameList, objectKey, type Logger, type ObjectKey, type Problem } from '#base';
-import { gatewayController, gatewayType, type GatewayRecord, type Quotas } from '#cluster';
+import { gatewayControllerName, gatewayType, type GatewayRecord, type Quotas } from '#cluster';
 import {
   findNamespacesOverQuota,
   findRoutesOverQuota,
@@ -133,7 +133,7 @@ function listCounted({ gateways, gatewayClasses, switchServices }: TrackedKinds)
   return [...gateways.store.part(quotaOutline).values()].filter((gateway) => {
     if (!gateway.listeners.some(needsSwitch) && gateway.allowedListeners.from === 'None') return false;
     const found = gatewayClasses.store.get(gateway.className);
-    if (found !== undefined) return found.controllerName === gatewayController;
+    if (found !== undefined) return found.controllerName === gatewayControllerName;
     served ??= new Set([...switchServices.store.values()].map((service) => service.gateway));
     return served.has(objectKey(gateway));
   });

@@ -1,5 +1,5 @@
 import { apiGroup, routeRangesAnnotation } from '#api';
-import { gatewayController, type GatewayRecord, type ParentRef, type RouteParent } from '#cluster';
+import { gatewayControllerName, type GatewayRecord, type ParentRef, type RouteParent } from '#cluster';
 import { isEqualJson, objectKey } from '#base';
 import {
   listAppProtocolWarnings,
@@ -51,7 +51,7 @@ export function routeParents(
   const { generation, parents } = route;
   const others = parents.filter(
     ({ controllerName, parentRef }) =>
-      controllerName !== gatewayController ||
+      controllerName !== gatewayControllerName ||
       undecided.some(({ written }) => isEqualJson(written, parentRef)),
   );
   const ourEntries = evaluated.map((parent): RouteParent => {
@@ -59,7 +59,7 @@ export function routeParents(
     const { written } = parentRef;
     const stored = parents.find(
       ({ controllerName, parentRef: known }) =>
-        controllerName === gatewayController && isEqualJson(known, written),
+        controllerName === gatewayControllerName && isEqualJson(known, written),
     );
     const rejectedRules = messagesOfRules(route);
     const desired = [
@@ -87,7 +87,7 @@ export function routeParents(
     );
     return {
       parentRef: written,
-      controllerName: gatewayController,
+      controllerName: gatewayControllerName,
       conditions: withConditions(known ?? [], desired, { generation, now }),
     };
   });

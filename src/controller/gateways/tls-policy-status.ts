@@ -1,5 +1,5 @@
 import {
-  gatewayController,
+  gatewayControllerName,
   gatewayType,
   type BackendTlsPolicyRecord,
   type GatewayRecord,
@@ -36,7 +36,7 @@ export function policyAncestors(
   { gateways, policies, problemOf, service, now }: TlsPolicyInput,
 ): readonly PolicyAncestor[] {
   const { generation, ancestors } = policy;
-  const others = ancestors.filter(({ controllerName }) => controllerName !== gatewayController);
+  const others = ancestors.filter(({ controllerName }) => controllerName !== gatewayControllerName);
   const { accepted, resolved } = validateTlsPolicy(policy, problemOf);
   const desired = [
     { type: 'Accepted', ...(checkTargets(policy, policies, service) ?? accepted) },
@@ -47,11 +47,11 @@ export function policyAncestors(
     const ancestorRef = { group, kind, namespace, name };
     const stored = ancestors.find(
       ({ controllerName, ancestorRef: known }) =>
-        controllerName === gatewayController && isEqualJson(known, ancestorRef),
+        controllerName === gatewayControllerName && isEqualJson(known, ancestorRef),
     );
     return {
       ancestorRef,
-      controllerName: gatewayController,
+      controllerName: gatewayControllerName,
       conditions: withConditions(stored?.conditions ?? [], desired, { generation, now }),
     };
   });

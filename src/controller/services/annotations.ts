@@ -1,4 +1,4 @@
-import { apiGroup, warnOfAnnotations, type VirtualServiceSpec } from '#api';
+import { apiGroup, listAnnotationWarnings, type VirtualServiceSpec } from '#api';
 import { tryParseIpAddress, type IpFamily, type Problem } from '#base';
 
 /** An object with the annotations of our group. */
@@ -143,5 +143,5 @@ export function warnOfWrongKindAnnotations(
 ): readonly Problem[] {
   const keys = harmless.map(annotationKey);
   const found = Object.entries(annotations).filter(([key]) => keys.includes(key));
-  return warnOfAnnotations(kind, { name, annotations: Object.fromEntries(found) });
+  return listAnnotationWarnings(kind, { name, annotations: Object.fromEntries(found) });
 }

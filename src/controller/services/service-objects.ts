@@ -101,7 +101,7 @@ export function usesNodeAddress(
   service: ServiceRecord,
   lookup: Parameters<typeof getsNodeAddress>[2],
 ): boolean {
-  const known = [...service.hints.assigned, ...service.ingress.flatMap(({ ip }) => ip ?? [])];
+  const known = [...service.hints.assignedAddresses, ...service.ingress.flatMap(({ ip }) => ip ?? [])];
   const requests = { named: desiredAddresses(service), known, families: service.ipFamilies };
   return getsNodeAddress(service, requests, lookup);
 }
@@ -171,7 +171,7 @@ function keptFamilies(service: ServiceRecord): readonly IpFamily[] {
   const { loadBalancerIP = '', ipFamilies, ingress, hints } = service;
   const named = tryParseIpAddress(loadBalancerIP);
   if (named === undefined || readAnnotations(service).addresses !== undefined) return [];
-  const had = [...hints.assigned, ...ingress.map(({ ip = '' }) => ip)]
+  const had = [...hints.assignedAddresses, ...ingress.map(({ ip = '' }) => ip)]
     .flatMap((text) => tryParseIpAddress(text) ?? [])
     .map(ipFamily);
   return ipFamilies.filter((family) => family !== ipFamily(named) && had.includes(family));

@@ -165,7 +165,7 @@ export class ServiceReconciler {
     const isDecided = cannotBeCreated || virtualService?.status !== undefined;
     if (virtualService !== undefined) this.#served.set(key, service.uid);
     const granted = virtualService ? storedStatus(virtualService).status.addresses.map(({ ip }) => ip) : [];
-    const assigned = granted.length > 0 ? granted : service.hints.assigned;
+    const assigned = granted.length > 0 ? granted : service.hints.assignedAddresses;
     const status = serviceStatus(service, {
       problems,
       outages: [...(rejection === undefined ? [] : [describeRejection(rejection)]), ...outages],
@@ -180,7 +180,7 @@ export class ServiceReconciler {
       now: formatTime(clock.wallMs()),
     });
     const stored = { loadBalancer: { ingress: service.ingress }, conditions: conditionsOf(service) };
-    if (!isEqualJson([status, assigned], [stored, service.hints.assigned]))
+    if (!isEqualJson([status, assigned], [stored, service.hints.assignedAddresses]))
       await this.#write(entry, status, assigned, signal);
     const accepted = status.conditions.find(({ type }) => type === acceptedCondition);
     const isRejected = problems.length === 0 && accepted?.status === 'False';
@@ -307,7 +307,7 @@ export class ServiceReconciler {
     const { name } = service;
     const wanted = ownedTypes.map((type) => ({ type, name }));
     // A Service that we have served had these names, and backup programs restore objects without their owners.
-    const adoptsOrphans = service.hints.assigned.length > 0;
+    const adoptsOrphans = service.hints.assignedAddresses.length > 0;
     const foreign = await this.#objects.findForeign({ ...service, adoptsOrphans }, wanted, signal);
     if (foreign.length === 0) return this.#desiredObjectsWithPolicy(service);
     const kinds = foreign.map(({ type }) => type.kind).join(' and a ');

@@ -111,7 +111,7 @@ function unservedIngress(
   { reason }: Condition,
 ): readonly IngressRecord[] {
   if (reason === addressNotKept) return ingress;
-  return ingress.filter(({ ip = '' }) => !hints.assigned.includes(ip));
+  return ingress.filter(({ ip = '' }) => !hints.assignedAddresses.includes(ip));
 }
 
 /**

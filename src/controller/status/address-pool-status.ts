@@ -1,7 +1,7 @@
 import {
   findBlocker,
   warningsCondition,
-  withProgress,
+  withProgressCondition,
   type AddressPoolConditionType,
   type AddressPoolStatus,
   type UndatedCondition,
@@ -34,7 +34,10 @@ export function addressPoolStatus(
   const conditions = mergeConditions(stored.conditions, desired, now);
   return {
     ...observed,
-    conditions: withProgress(conditions, findBlocker(conditions), { stored: stored.conditions, now }),
+    conditions: withProgressCondition(conditions, findBlocker(conditions), {
+      stored: stored.conditions,
+      now,
+    }),
     // `quarantined` is the older name for released addresses that are not free yet.
     counts: { addresses, allocated, released, quarantined: released },
     quarantined: releasedAddresses,

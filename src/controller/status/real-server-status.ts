@@ -1,5 +1,5 @@
 import {
-  describeRealServerStatus,
+  withRealServerSummaries,
   drainsAddress,
   joinFirstEntries,
   formatWeightRange,
@@ -7,7 +7,7 @@ import {
   readRealServerStatus,
   findBlocker,
   warningsCondition,
-  withProgress,
+  withProgressCondition,
   type HealthCheckType,
   type Condition,
   type UndatedCondition,
@@ -89,9 +89,9 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     failing.map(({ address, pod }) => [address, pod?.name]),
   );
   const failingNames = new Set([...failures.keys()].map((address) => podNames.get(address) ?? address));
-  return describeRealServerStatus({
+  return withRealServerSummaries({
     ...(generation === undefined ? {} : { observedGeneration: generation }),
-    conditions: withProgress(conditions, findBlocker(conditions), { stored, now }),
+    conditions: withProgressCondition(conditions, findBlocker(conditions), { stored, now }),
     counts: {
       endpoints: refused.length + draining.length + serving.length,
       serving: serving.length,

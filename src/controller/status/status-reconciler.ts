@@ -4,7 +4,7 @@ import {
   readAddressPoolStatus,
   requeueAtDeadline,
   findBlocker,
-  withProgress,
+  withProgressCondition,
   type AddressPoolConditionType,
   type AddressPoolResource,
   type Condition,
@@ -211,7 +211,7 @@ export class StatusReconciler {
     );
     const now = this.#now;
     const merged = mergeConditions(stored, [...desired, ...others], now);
-    const conditions = withProgress(merged, findBlocker(merged), { stored, now });
+    const conditions = withProgressCondition(merged, findBlocker(merged), { stored, now });
     const metadata = { name, ...(namespace === undefined ? {} : { namespace }), uid, resourceVersion };
     const status = { ...(object['status'] as object | undefined), ...observed, conditions };
     const subject = { type, metadata, status: object['status'] };

@@ -1,11 +1,11 @@
 import {
-  describeVirtualServiceStatus,
-  listDestinations,
-  noBgpSession,
+  withVirtualServiceSummaries,
+  listVipsOrNetworks,
+  noBgpSessionReason,
   findBlocker,
   warningsCondition,
-  withProgress,
-  warnOfAnnotations,
+  withProgressCondition,
+  listAnnotationWarnings,
   type RealServerResource,
   type UndatedCondition,
   type VirtualServiceConditionType,
@@ -64,9 +64,9 @@ export function virtualServiceStatus(
     message: withoutRemedy(found.message),
     isFinal: needsUserAction(decision),
   };
-  return describeVirtualServiceStatus({
+  return withVirtualServiceSummaries({
     ...observed,
-    conditions: withProgress(conditions, blocker, { stored: stored.conditions, now }),
+    conditions: withProgressCondition(conditions, blocker, { stored: stored.conditions, now }),
     addresses: assignment?.addresses ?? [],
     ...(assignment?.intercept && { intercept: assignment.intercept }),
     ports: assignment?.ports ?? [],
@@ -106,7 +106,7 @@ export function virtualServiceConditions(
   const warnings = [
     ...listWarnings(decision, conditions),
     ...faults,
-    ...(metadata ? warnOfAnnotations('VirtualService', metadata) : []),
+    ...(metadata ? listAnnotationWarnings('VirtualService', metadata) : []),
   ];
   return [describeReady(decision, conditions, warnings), ...conditions, ...warningsCondition(warnings)];
 }
@@ -130,7 +130,7 @@ function needsUserAction({
   return (
     assignment !== undefined &&
     state.kind === 'refused' &&
-    state.reason !== noBgpSession &&
+    state.reason !== noBgpSessionReason &&
     state.reason !== 'NoElection' &&
     state.reason !== 'CheckReferenceNotFound' &&
     state.reason !== 'LVS_NETFILTER_UNAVAILABLE'
@@ -156,7 +156,7 @@ function addressAssigned({ acceptance, assignment, warnings }: VirtualServiceDec
     const message = outside.map((warning) => warning.message).join(' ');
     return { type, status: 'True', reason: 'OutsidePool', message };
   }
-  const list = listDestinations(assignment)
+  const list = listVipsOrNetworks(assignment)
     .map(({ ip, pool }) => (pool === undefined ? ip : `${ip} of AddressPool ${pool}`))
     .join(', ');
   const before = acceptance.kind === 'accepted' ? '' : ', as accepted for an earlier generation';

@@ -2,13 +2,13 @@ import { apiGroup } from '#api';
 import type { Logger } from '#base';
 import {
   addressPoolType,
-  apiServerSlices,
+  apiServerSliceSelector,
   backendTlsPolicyType,
   balancingPolicyType,
   bgpPeerType,
-  certificateReports,
+  certificateReportSelector,
   configMapType,
-  directorPods,
+  directorPodSelector,
   directorType,
   endpointSliceIndexes,
   endpointSliceType,
@@ -21,8 +21,8 @@ import {
   layer4RouteParser,
   listenerSetIndexes,
   listenerSetType,
-  livePods,
-  loadBalancerServices,
+  livePodSelector,
+  loadBalancerServiceSelector,
   namespaceType,
   nodeType,
   parseApiServerSlice,
@@ -54,16 +54,16 @@ import {
   referenceGrantType,
   serviceCidrType,
   serviceType,
-  switchServices,
+  switchServiceSelector,
   tcpRouteType,
   tlsRouteType,
   udpRouteType,
   virtualAddressType,
   virtualServiceType,
   watchKind,
-  definitionType,
-  httpRouteDefinition,
-  parseRouteDefinition,
+  crdType,
+  httpRouteCrdSelector,
+  parseHttpRouteCrd,
   type BackendTlsPolicyRecord,
   type ClusterConnection,
   type GatewayRecord,
@@ -153,11 +153,11 @@ export function watchControllerKinds(
     ...(directorNamespace !== undefined && {
       directorPods: watchKind({
         ...baseOptions(podType),
-        ...directorPods(directorNamespace),
+        ...directorPodSelector(directorNamespace),
         parse: parseDirectorPod,
       }),
     }),
-    pods: watchKind({ ...baseOptions(podType), ...livePods, parse: podParser(), indexes: podIndexes }),
+    pods: watchKind({ ...baseOptions(podType), ...livePodSelector, parse: podParser(), indexes: podIndexes }),
     endpointSlices: watchKind({
       ...baseOptions(endpointSliceType),
       parse: parseEndpointSlice,
@@ -169,7 +169,7 @@ export function watchControllerKinds(
     /** The Services of type LoadBalancer. */
     services: watchKind({
       ...baseOptions(serviceType),
-      ...loadBalancerServices,
+      ...loadBalancerServiceSelector,
       parse: parseService,
     }),
     /** The ports of Services of all types. */
@@ -180,7 +180,7 @@ export function watchControllerKinds(
     }),
     apiServerSlices: watchKind({
       ...baseOptions(endpointSliceType),
-      ...apiServerSlices,
+      ...apiServerSliceSelector,
       parse: parseApiServerSlice,
     }),
     balancingPolicies: watchKind({ ...baseOptions(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
@@ -240,16 +240,16 @@ function watchKindsOfSwitches(baseOptions: ReturnType<typeof commonWatchOptions>
       indexes: { namespace: ({ namespace }: BackendTlsPolicyRecord) => [namespace] },
     }),
     routeDefinitions: watchKind({
-      ...baseOptions(definitionType),
-      ...httpRouteDefinition,
+      ...baseOptions(crdType),
+      ...httpRouteCrdSelector,
       isOptional: true,
       mayBeDenied: true,
-      parse: parseRouteDefinition,
+      parse: parseHttpRouteCrd,
     }),
     /** The Services through which directors find the L7 switches of each Gateway. */
     switchServices: watchKind({
       ...baseOptions(serviceType),
-      ...switchServices(namespace),
+      ...switchServiceSelector(namespace),
       parse: parseSwitchService,
       indexes: {
         targetPort: ({ ports }: SwitchServiceRecord) => ports.map(({ targetPort }) => `${targetPort}`),
@@ -258,7 +258,7 @@ function watchKindsOfSwitches(baseOptions: ReturnType<typeof commonWatchOptions>
     /** The L7 switches' reports on certificates. */
     certificateReports: watchKind({
       ...baseOptions(configMapType),
-      ...certificateReports(namespace),
+      ...certificateReportSelector(namespace),
       parse: (object) => parseCertificateReport(object, baseOptions(configMapType).logger),
     }),
   };

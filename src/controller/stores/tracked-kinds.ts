@@ -1,5 +1,5 @@
 import type { AddressPoolResource } from '#api';
-import { canRespond, type EndpointSliceRecord, type WatchedKind } from '#cluster';
+import { canGetClients, type EndpointSliceRecord, type WatchedKind } from '#cluster';
 import type { ResourceType, TrackedReads, TrackedStore } from '#kube';
 import type { ControllerKinds } from './controller-stores.ts';
 
@@ -52,5 +52,5 @@ export function poolOutline({ metadata: { name }, spec }: AddressPoolResource) {
  * only whether any of them serves.
  */
 export function sliceOutline({ addressType, ports, followsService, endpoints }: EndpointSliceRecord) {
-  return { addressType, ports, followsService, isServing: endpoints.some(canRespond) };
+  return { addressType, ports, followsService, isServing: endpoints.some(canGetClients) };
 }

@@ -1,5 +1,5 @@
 import {
-  countsConnections,
+  usesConnectionCounts,
   hasAdvisedWeights,
   findLoadWeightProblem,
   drainsAddress,
@@ -232,12 +232,12 @@ export class WeightLoop {
     const nowMs = clock.wallMs();
     for (const key of this.#pools.keys()) this.#poolOf(key);
     const pools = [...this.#pools.values()];
-    const isCounting = pools.some(({ spec }) => countsConnections(spec.weightPolicy));
+    const isCounting = pools.some(({ spec }) => usesConnectionCounts(spec.weightPolicy));
     this.#poller.poll(isCounting ? polledDirectors(kinds.directors.store, kinds.nodes.store) : []);
     this.#metrics.poll(pools);
     const countersFailure = describeCountersFailure(this.#poller);
     for (const pool of pools) {
-      if (countsConnections(pool.spec.weightPolicy)) pool.setCountersFailure(countersFailure);
+      if (usesConnectionCounts(pool.spec.weightPolicy)) pool.setCountersFailure(countersFailure);
       this.#tick(pool, nowMs);
       for (const key of pool.changedRealServers()) onRealServer(key);
       for (const key of pool.realServerKeys) if (this.#hasNewReasons(pool, key)) onRealServer(key);
@@ -280,7 +280,7 @@ export class WeightLoop {
    * cause.
    */
   #basisWithDirectors({ basis, spec }: WeightPool): WeightBasis | undefined {
-    if (basis === undefined || basis.isFromLoad || !countsConnections(spec.weightPolicy)) return basis;
+    if (basis === undefined || basis.isFromLoad || !usesConnectionCounts(spec.weightPolicy)) return basis;
     const { directors, failures } = this.#poller;
     if (failures.size < directors.length) return basis;
     return { ...basis, message: `${basis.message} ${describeCountersFailure(this.#poller)}` };

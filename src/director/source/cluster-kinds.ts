@@ -9,7 +9,7 @@ import type {
 import { keepIfEqual, objectKey, type Json, type Logger } from '#base';
 import {
   addressPoolType,
-  apiServerSlices,
+  apiServerSliceSelector,
   bgpPeerType,
   endpointSliceType,
   namespaceType,
@@ -119,7 +119,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
     namespaces: watch(namespaceType, parseNamespace),
     nodes: watch(nodeType, parseNode),
     serviceCidrs: watch(serviceCidrType, parseServiceCidr),
-    apiServerSlices: watch(endpointSliceType, parseApiServerSlice, apiServerSlices),
+    apiServerSlices: watch(endpointSliceType, parseApiServerSlice, apiServerSliceSelector),
   };
 }
 

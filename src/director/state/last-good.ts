@@ -4,9 +4,9 @@ import { formatObjectRef, readObjectRef, type Resource } from '#api';
 import {
   groupResources,
   readSavedObjects,
-  takeSource,
+  takeParseCacheEntry,
   writeNetworksAsText,
-  type KnownDocuments,
+  type YamlParseCache,
   type ManifestObject,
 } from '#manifests';
 import type { ClusterFacts, Resources } from '#plan';
@@ -100,7 +100,7 @@ export class LastGoodStore {
    * Returns the saved manifest objects, keyed by the digest of their YAML documents, so that unchanged documents need
    * not be parsed again.
    */
-  listDocuments(): KnownDocuments {
+  listDocuments(): YamlParseCache {
     return new Map(
       this.#read().objects.flatMap(({ digest, resource }) =>
         digest === undefined ? [] : [[digest, resource] as const],
@@ -163,7 +163,7 @@ export class LastGoodStore {
     const cached = this.#texts.get(resource);
     if (cached?.file === file) return cached.text;
     // An object from a manifest is saved as it was written, together with the digest of its document.
-    const source = takeSource(resource);
+    const source = takeParseCacheEntry(resource);
     const text =
       source === undefined
         ? JSON.stringify({ file, resource }, writeNetworksAsText)

@@ -16,7 +16,7 @@ import {
   type ReadConnectionTable,
   type ConnectionTableEntry,
 } from '#ipvs';
-import type { Connection, ConnectionQuery, Gap } from '#overview';
+import type { Connection, ConnectionQuery, MissingData } from '#overview';
 import { ServiceIndex } from '../evidence/service-index.ts';
 import type { FullStatus } from '../status/status-reporter.ts';
 
@@ -72,7 +72,7 @@ export class ConnectionSearch {
       yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, collect);
     }
     // A gap tells the user what the result lacks, and why.
-    const gap = (text: string): Gap => ({
+    const gap = (text: string): MissingData => ({
       subject: 'connections',
       director,
       reason: 'Truncated',

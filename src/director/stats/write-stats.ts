@@ -1,6 +1,6 @@
 import {
   countPoolAddresses,
-  describeRequest,
+  summarizeSpec,
   formatObjectRef,
   objectRefOf,
   type VirtualServiceResource,
@@ -152,7 +152,7 @@ class ServiceReader {
     return {
       ...service,
       location: reconcile.locate(service.object, []),
-      requested: resource && describeRequest(resource.spec),
+      requested: resource && summarizeSpec(resource.spec),
       ...(withServers && this.#describeSettings(service, names)),
       addresses: service.addresses.map(({ ip }) => ({
         ip,

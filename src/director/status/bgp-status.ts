@@ -1,4 +1,4 @@
-import { formatObjectRef, noBgpSession, type UndatedCondition } from '#api';
+import { formatObjectRef, noBgpSessionReason, type UndatedCondition } from '#api';
 import { formatCount, isInIpRange, type IpAddress, type Problem } from '#base';
 import type { BgpState } from '#bgp';
 import type { DesiredSource, ProblemStatus } from '../source/desired-source.ts';
@@ -27,7 +27,7 @@ export function findBgpProblem(vips: Iterable<IpAddress>, bgp: BgpState | undefi
   const pool = bgp?.unannounced.find(({ ranges }) =>
     [...vips].some((vip) => ranges.some((range) => isInIpRange(vip, range))),
   );
-  return pool && { reason: noBgpSession, message: pool.message };
+  return pool && { reason: noBgpSessionReason, message: pool.message };
 }
 
 export function listBgpProblems(

@@ -1,4 +1,4 @@
-import { apiVersion, requeueAtDeadline, findBlocker, withProgress } from '#api';
+import { apiVersion, requeueAtDeadline, findBlocker, withProgressCondition } from '#api';
 import { formatErrorForUser, formatTime, type Logger } from '#base';
 import { directorType, type ClusterConnection, type WatchedKind } from '#cluster';
 import {
@@ -120,7 +120,7 @@ export class DirectorObject {
     const now = formatTime(connection.clock.wallMs());
     const mergedConditions = keepTransitionTimes(stored.conditions, report.conditions, generation);
     // While the director is not ready, this adds the condition `Reconciling`, which becomes `Stalled` after a deadline.
-    const conditions = withProgress(mergedConditions, findBlocker(mergedConditions), {
+    const conditions = withProgressCondition(mergedConditions, findBlocker(mergedConditions), {
       stored: stored.conditions,
       now,
     });

@@ -1,5 +1,5 @@
 import {
-  describeRequest,
+  summarizeSpec,
   formatObjectRef,
   isIntercepting,
   objectRefOf,
@@ -107,7 +107,7 @@ function gatherStatusParts(
     const resource = desired.acceptedVersions.virtualServices.get(objectKey(metadata));
     if (resource === undefined || !isIntercepting(resource.spec)) continue;
     const parts = byOwner.get(formatObjectRef(objectRefOf(resource)));
-    if (parts !== undefined) parts.networks = describeRequest(resource.spec).addresses;
+    if (parts !== undefined) parts.networks = summarizeSpec(resource.spec).addresses;
   }
   for (const degraded of summarizeHealth({ health }).services) {
     const parts = byOwner.get(degraded.object);
@@ -208,7 +208,7 @@ function describeVirtualService(
   return {
     object,
     addresses: parts?.networks ?? [...(parts?.addresses ?? [])],
-    ports: describeRequest(resource.spec).ports,
+    ports: summarizeSpec(resource.spec).ports,
     scheduler: resource.spec.scheduler,
     ready: reason === 'Serving' || reason === 'Degraded' || reason === 'HealthIgnored',
     reason,

@@ -1,4 +1,4 @@
-import { fixesGroupShares, hasOwnRamp, isRampedByDirectors } from '#api';
+import { keepsGroupShares, hasOwnRamp, isRampedByDirectors } from '#api';
 import { isEqualJson, isSameMap, type IpAddress } from '#base';
 import type { IpvsTable } from '#ipvs';
 import { advisedWeightUnit, effectiveWeightOf, type AdvisedWeights, type HealthMemory } from '#plan';
@@ -156,7 +156,7 @@ export class ServiceWeights {
       byAddress.set(address, Math.min(maxKernelWeight, effectiveWeightOf(scheduler, weight)));
     const settings = {
       scale: scale / advisedWeightUnit(scheduler),
-      hasFixedGroupShares: fixesGroupShares(spec),
+      hasFixedGroupShares: keepsGroupShares(spec),
     } as const;
     const { byAddress: lastWeights, ...lastSettings } = this.#forKernel;
     if (isEqualJson(settings, lastSettings) && isSameMap(byAddress, lastWeights)) return false;

@@ -4,7 +4,7 @@
  */
 import { objectKey, type Problem } from '#base';
 import {
-  listRefs,
+  listRuleServices,
   type BackendRef,
   type CanaryPath,
   type HttpRouteRuleRecord,
@@ -38,7 +38,7 @@ export function joinCanaries(
       withCanary(record, record.written && additions.get(record.written)),
     );
     const isSame = rules.every((record, index) => record === route.rules[index]);
-    return isSame ? route : { ...route, rules, backendRefs: rules.flatMap(listRefs) };
+    return isSame ? route : { ...route, rules, backendRefs: rules.flatMap(listRuleServices) };
   });
   return [...mains, ...joined];
 }

@@ -3,7 +3,7 @@ import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '#api';
 import { isEqualJson, memoizeWith, objectKey, parseObjectKey, type Problem, type Reason } from '#base';
 import {
   gatewayType,
-  listRefs,
+  listRuleServices,
   type BackendRef,
   type HttpRouteRuleRecord,
   type Ingress,
@@ -392,7 +392,7 @@ class IngressTranslator {
       hostnames: host === undefined ? [] : [host],
       ...(sourceRanges && { sourceRanges }),
       rules,
-      backendRefs: ingress.passthrough ? [ingress.passthrough] : rules.flatMap(listRefs),
+      backendRefs: ingress.passthrough ? [ingress.passthrough] : rules.flatMap(listRuleServices),
       ingress: {
         ...ingress,
         sharesHosts: this.#context.sharesHosts,

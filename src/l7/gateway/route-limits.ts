@@ -1,7 +1,7 @@
 import { isSameList, memoizeWith, type Problem } from '#base';
 import {
   defaultQuotas,
-  gatewayController,
+  gatewayControllerName,
   listenerSetType,
   type GatewayListener,
   type GatewayRecord,
@@ -312,7 +312,7 @@ function turnOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
           ? gateway.listeners.flatMap(({ origin }) => origin?.set ?? [])
           : [gateway];
       const parent = owners.find((owner) => owner.namespace === namespace && owner.name === name);
-      return controllerName === gatewayController && parent !== undefined ? [{ parent, conditions }] : [];
+      return controllerName === gatewayControllerName && parent !== undefined ? [{ parent, conditions }] : [];
     },
   );
   const accepted = ownStatuses

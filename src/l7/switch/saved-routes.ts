@@ -1,6 +1,6 @@
 import type { Resource } from '#api';
 import type { Logger, Timers } from '#base';
-import { readSavedObjects, takeSource, writeNetworksAsText, type ManifestObject } from '#manifests';
+import { readSavedObjects, takeParseCacheEntry, writeNetworksAsText, type ManifestObject } from '#manifests';
 import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import { maxItemsToSaveFirst, saveDelayMs } from './haproxy/files.ts';
 
@@ -72,7 +72,11 @@ export class SavedRoutes {
     const known = this.#texts.get(resource);
     if (known !== undefined) return known;
     const text = JSON.stringify(
-      { schemaVersion: savedRoutesFormat.version, file, value: takeSource(resource)?.value ?? resource },
+      {
+        schemaVersion: savedRoutesFormat.version,
+        file,
+        value: takeParseCacheEntry(resource)?.value ?? resource,
+      },
       writeNetworksAsText,
     );
     this.#texts.set(resource, text);

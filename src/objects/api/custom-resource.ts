@@ -4,7 +4,7 @@ import { openApiSchema, withRules, type OpenApiSchema } from './schema/open-api.
 import type { PrinterColumn } from './printer-columns.ts';
 import { withDescribedDefaults, withoutDefaultsInLists } from './schema/described-defaults.ts';
 import { statusOpenApi } from './schema/status-open-api.ts';
-import { withForeignWords } from './schema/foreign-words.ts';
+import { withRelatedKeywords } from './schema/related-keywords.ts';
 
 /** The part of apiextensions.k8s.io/v1 CustomResourceDefinition that we use. */
 export interface CustomResourceDefinition {
@@ -92,7 +92,7 @@ function objectSchema({
   status,
   rules,
 }: KindDescription): OpenApiSchema {
-  const specSchema = withForeignWords(openApiSchema(spec, { forms: false }), kind);
+  const specSchema = withRelatedKeywords(openApiSchema(spec, { keepsFormatDescriptions: false }), kind);
   const schema: OpenApiSchema = {
     description: purpose,
     type: 'object',
@@ -105,7 +105,7 @@ function objectSchema({
         description: isInternal ? `Contents of the ${kind}.` : `Desired state of the ${kind}.`,
         ...withoutDefaultsInLists(withDescribedDefaults(specSchema)),
       },
-      ...(status === undefined ? {} : { status: statusOpenApi(status, { forms: false }) }),
+      ...(status === undefined ? {} : { status: statusOpenApi(status, { keepsFormatDescriptions: false }) }),
     },
     ...(specSchema.default === undefined ? { required: ['spec'] } : {}),
   };

@@ -1,6 +1,6 @@
 /** Objects in files that are meant for other programs, such as a Deployment or a Kustomization. */
 import { isRecord } from '#base';
-import { isExternalService } from './external-service/external-service.ts';
+import { isExternalNameService } from './external-service/external-service.ts';
 import { gatewayApiGroup } from './gateway/gateway.ts';
 import { ingressApiVersion } from './ingress/ingress.ts';
 import { readableKinds } from './parse-resource.ts';
@@ -14,8 +14,8 @@ export interface ForeignObject {
   /** Such as `Deployment shop/web (apps/v1)`. */
   readonly name: string;
   readonly skipReason: string;
-  /** Whether users may expect the object to take effect, so that skipping it deserves a warning. */
-  readonly isSurprising: boolean;
+  /** Whether skipping the object is worth a warning, because users may expect it to take effect. */
+  readonly deservesWarning: boolean;
   /** A Service of type LoadBalancer as it was written, which `validate` can check for a cluster. */
   readonly service?: Fields;
   /** The objects that its `targetRef` or `targetRefs` name, as a policy does. Only kinds that we read are listed. */
@@ -34,7 +34,7 @@ export function readForeignObject(value: unknown): ForeignObject | undefined {
   if (typeof apiVersion !== 'string' || typeof kind !== 'string') return undefined;
   if (!/^([a-z0-9.-]{1,253}\/)?v[a-z0-9]{1,62}$/.test(apiVersion) || !/^[A-Z]\w{0,62}$/.test(kind))
     return undefined;
-  if (isExternalService(fieldsOf(value))) return undefined;
+  if (isExternalNameService(fieldsOf(value))) return undefined;
   const group = groupOf(apiVersion);
   const unusedReason = apiVersion === 'v1' ? explainUnusedData(kind, fieldsOf(value)) : undefined;
   const isIngress = kind === 'Ingress' || kind === 'IngressClass';
@@ -53,7 +53,7 @@ export function readForeignObject(value: unknown): ForeignObject | undefined {
     skipReason:
       unusedReason ??
       (needsCluster ? 'this kind takes effect only in a cluster' : 'it is for another program'),
-    isSurprising: group === gatewayApiGroup,
+    deservesWarning: group === gatewayApiGroup,
     ...(isLoadBalancer && { service: fieldsOf(value) }),
     targets: listTargets(
       fieldsOf(spec),
@@ -65,7 +65,7 @@ export function readForeignObject(value: unknown): ForeignObject | undefined {
 const coreKinds = ['Namespace', 'ConfigMap', 'Secret'];
 const clusterOnlyKinds = ['TCPRoute', 'UDPRoute', 'BackendLBPolicy'];
 
-/** Whether the group and kind are those of an object that we read, or look like a misspelling of them. */
+/** Whether the group and kind are those of an object that we read from files, or look like a misspelling of them. */
 function mayBeReadableKind(group: string, kind: string): boolean {
   if (group === gatewayApiGroup) return !clusterOnlyKinds.includes(kind);
   if (group.includes('lvs-operator') || (group === '' && nearestWord(kind, coreKinds) !== undefined))

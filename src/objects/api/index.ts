@@ -7,7 +7,7 @@
  * immutable. Unknown fields are rejected, and every rejection names its field. Rules that span several objects belong
  * to `plan`.
  */
-export { controlPorts, neverServedPorts } from './schema/control-ports.ts';
+export { controlPorts, alwaysRejectedPorts } from './schema/control-ports.ts';
 export { apiGroup, apiVersion, type ControllerRef, type NamespacedMetadata } from './schema/metadata.ts';
 export {
   maxScripts,
@@ -30,8 +30,8 @@ export {
 export {
   maxAddresses,
   clientFaults,
-  describeRequest,
-  type RequestDescription,
+  summarizeSpec,
+  type SpecSummary,
   isIntercepting,
   requestedAddresses,
   requestedNetworks,
@@ -47,11 +47,11 @@ export {
   type VirtualServiceResource,
   type VirtualServiceSpec,
 } from './virtual-service/virtual-service.ts';
-export { adviseOnSharedServers, type NatEntry } from './virtual-service/shared-servers.ts';
+export { listSharedServerWarnings, type NatEntry } from './virtual-service/shared-servers.ts';
 export { defaultTunnel, type Forwarding, type ForwardingOverride } from './virtual-service/forwarding.ts';
 export {
-  countsConnections,
-  fixesGroupShares,
+  usesConnectionCounts,
+  keepsGroupShares,
   hasAdvisedWeights,
   hasOwnRamp,
   metricsOf,
@@ -70,8 +70,8 @@ export {
   type SchedulerTraits,
 } from './virtual-service/schedulers.ts';
 export {
-  describeVirtualServiceStatus,
-  listDestinations,
+  withVirtualServiceSummaries,
+  listVipsOrNetworks,
   readVirtualServiceStatus,
   type VirtualServiceConditionType,
   type VirtualServiceStatus,
@@ -85,7 +85,7 @@ export {
   type RealServerSpec,
 } from './real-server/real-server.ts';
 export {
-  describeRealServerStatus,
+  withRealServerSummaries,
   explainEndpoints,
   readRealServerStatus,
   type RealServerConditionType,
@@ -143,7 +143,7 @@ export {
 } from './http-route/ingress-rule.ts';
 export { parseSourceRanges, routeRangesAnnotation, type SourceRanges } from './http-route/source-ranges.ts';
 export { parseRouteRule } from './http-route/parse-route-rule.ts';
-export { isGuarded, listClosedMatches } from './http-route/closed-matches.ts';
+export { hasAuthFilter, listClosedMatches } from './http-route/closed-matches.ts';
 export { makeStandIn, readStandInRef } from './stand-in.ts';
 export {
   captureGroup,
@@ -154,7 +154,7 @@ export {
 export { toRequestRoute } from './http-route/grpc-route.ts';
 export type { TlsRouteResource } from './tls-route/tls-route.ts';
 export type { BalancingPolicyResource } from './balancing-policy/balancing-policy.ts';
-export { matchesLabels, warnOfEmptySelector, type LabelSelector } from './schema/label-selector.ts';
+export { matchesLabels, findEmptySelectorWarning, type LabelSelector } from './schema/label-selector.ts';
 export {
   healthCheckRequests,
   healthCheckTls,
@@ -191,7 +191,7 @@ export type { DirectorMaintenance, DirectorResource } from './director/director.
 export {
   findUnannouncedVip,
   maxAnnouncedPrefixes,
-  noBgpSession,
+  noBgpSessionReason,
   maxBgpSessions,
   maxDirectorListLength,
   type BgpSessionStatus,
@@ -227,17 +227,17 @@ export {
   type DirectorConfiguration,
 } from './director/director-configuration.ts';
 export { findPrometheusMistake, type PrometheusSettings } from './director/prometheus-settings.ts';
-export { preferenceId, routedMasterId } from './director/router-ids.ts';
+export { priorityElectionVrid, routedElectionVrid } from './director/router-ids.ts';
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
 export { joinFirstEntries, formatWeightRange } from './schema/column-texts.ts';
 export {
   requeueAtDeadline,
   applyGraceMs,
   findBlocker,
-  isProgress,
+  isProgressCondition,
   isStalled,
   stallTimeouts,
-  withProgress,
+  withProgressCondition,
   type Blocker,
 } from './schema/progress.ts';
 export { customResourceDefinitions } from './custom-resource.ts';
@@ -253,6 +253,6 @@ export {
   describeRemovedChartPool,
   lacksAnnounce,
   removedFromValuesAnnotation,
-  warnOfPool,
+  listPoolWarnings,
 } from './address-pool/address-pool-warnings.ts';
-export { warnOfAnnotations } from './misplaced-annotations.ts';
+export { listAnnotationWarnings } from './misplaced-annotations.ts';

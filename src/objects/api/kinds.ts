@@ -29,7 +29,7 @@ import { virtualServiceRules } from './virtual-service/virtual-service-rules.ts'
 import { virtualServiceStatusSchema } from './virtual-service/virtual-service-status.ts';
 import { virtualServiceSpecSchema } from './virtual-service/virtual-service.ts';
 
-/** What Kubernetes and the reference need to know about a kind, in addition to its fields. */
+/** What Kubernetes and the generated API reference need to know about a kind, in addition to its fields. */
 export interface KindDescription {
   readonly kind: string;
   readonly plural: string;
@@ -38,18 +38,18 @@ export interface KindDescription {
   readonly scope: 'Namespaced' | 'Cluster';
   /** Whether the operator writes the kind for its own use. Users may read it. */
   readonly isInternal?: boolean;
-  /** The description, in whole sentences, with which `kubectl explain` and the reference begin. */
+  /** The description, in whole sentences, with which `kubectl explain` and the API reference begin. */
   readonly purpose: string;
   readonly spec: z.ZodType;
   /** Undefined if the kind has no status. */
   readonly status: z.ZodObject | undefined;
   /**
-   * The validation rules. `promise` says what holds for every valid object, and `beyondApiServer` what the CEL rules
-   * cannot check. Both are sentences for the reference.
+   * The validation rules. `guarantee` says what holds for every valid object, and `beyondApiServer` what the CEL rules
+   * cannot check. Both are sentences for the API reference.
    */
   readonly rules: readonly {
     readonly name: string;
-    readonly promise: string;
+    readonly guarantee: string;
     readonly cel: readonly CelRule[];
     readonly beyondApiServer?: string;
   }[];

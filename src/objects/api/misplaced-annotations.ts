@@ -7,7 +7,7 @@ import { apiGroup } from './schema/metadata.ts';
 
 const virtualServiceAdvice = (field: string): string => `In a VirtualService, write spec.${field}.`;
 
-/** The kinds that read each annotation, and what to do elsewhere. */
+/** For each of our annotations, without its prefix: the kinds that read it, and the advice for any other kind. */
 const annotations: Readonly<Record<string, readonly [kinds: readonly string[], advice: string]>> = {
   addresses: [['Service', 'Gateway'], virtualServiceAdvice('addresses')],
   'address-pool': [['Service', 'Gateway'], virtualServiceAdvice('addresses[].pool')],
@@ -30,14 +30,14 @@ const annotations: Readonly<Record<string, readonly [kinds: readonly string[], a
 
 const prefix = `${apiGroup}/`;
 
-export function warnOfAnnotations(
+export function listAnnotationWarnings(
   kind: string,
   {
     name,
-    annotations: written = {},
+    annotations: writtenAnnotations = {},
   }: { readonly name: string; readonly annotations?: Readonly<Record<string, unknown>> },
 ): readonly Problem[] {
-  return Object.entries(written).flatMap(([key, value]) => {
+  return Object.entries(writtenAnnotations).flatMap(([key, value]) => {
     const effect = key.startsWith(prefix) ? describeEffect(kind, key.slice(prefix.length), value) : undefined;
     return effect === undefined
       ? []

@@ -19,7 +19,7 @@ import { describeValue } from './schema/describe-value.ts';
 import { directorRules, directorSpecSchema, type DirectorResource } from './director/director.ts';
 import {
   externalServiceSpecSchema,
-  isExternalService,
+  isExternalNameService,
   type ExternalServiceResource,
 } from './external-service/external-service.ts';
 import { httpRouteRules } from './http-route/http-route-rules.ts';
@@ -117,6 +117,7 @@ export type ResourceResult =
       readonly problems: readonly FieldProblem[];
     };
 
+/** The kinds of our own API group. */
 export const resourceKinds = [
   'VirtualService',
   'RealServer',
@@ -145,12 +146,13 @@ interface KindReader<Parsed> {
 const ownVersions = [apiVersion] as const;
 const gatewayVersions = (...older: readonly string[]) =>
   [gatewayApiVersion, ...older.map((version) => `${gatewayApiGroup}/${version}`)] as const;
+/** A GRPCRoute has the validation rules of an HTTPRoute, which are applied to its HTTP equivalent. */
 const grpcRouteRules = httpRouteRules.map((rule) => ({
   ...rule,
   violations: (spec: GrpcRouteSpec) => rule.violations({ ...spec, rules: spec.rules.map(asHttpRule) }),
 }));
 
-/** Every kind of `Resource` needs its row here. */
+/** The parser of each kind. Every kind of `Resource` needs its row here. */
 const readers: { readonly [Kind in ResourceKind]: KindReader<Extract<Resource, { kind: Kind }>> } = {
   VirtualService: createReader(
     'VirtualService',
@@ -247,7 +249,7 @@ const readers: { readonly [Kind in ResourceKind]: KindReader<Extract<Resource, {
 export const readableKinds = (Object.keys(readers) as readonly ResourceKind[]).filter(
   (kind) => kind !== 'Service',
 );
-/** Kinds of other groups, which the L7 switch reads. */
+/** The kinds of API groups other than ours, such as HTTPRoute and Secret. The L7 switch reads them. */
 const foreignKinds = readableKinds.filter((kind) => readers[kind].versions !== ownVersions);
 
 /**
@@ -336,8 +338,12 @@ function createReader<Kind extends string, Version extends string, KindScope ext
   };
 }
 
-function allowUnquotedAnnotations<Parsed>(strict: KindReader<Parsed>): KindReader<Parsed> {
-  return { ...strict, parse: (value, options) => strict.parse(withTextAnnotations(value), options) };
+/** Wraps a reader so that an annotation may be an unquoted YAML number or boolean, which is converted to text. */
+function allowUnquotedAnnotations<Parsed>(strictReader: KindReader<Parsed>): KindReader<Parsed> {
+  return {
+    ...strictReader,
+    parse: (value, options) => strictReader.parse(withTextAnnotations(value), options),
+  };
 }
 
 /** Returns the kind if we support it in this API version, and otherwise the problem. */
@@ -366,7 +372,7 @@ function readKind(value: unknown): ResourceKind | FieldProblem {
   if (typeof kind !== 'string') {
     return problem(['kind'], `is required: one of ${userKindNames}`, 'MissingField');
   }
-  if (isExternalService(value)) return 'Service';
+  if (isExternalNameService(value)) return 'Service';
   const foreignKind = foreignKinds.find((known) => known === kind);
   if (foreignKind !== undefined && !version.startsWith(`${apiGroup}/`)) {
     const { versions } = readers[foreignKind];

@@ -20,17 +20,20 @@ export interface KindReference {
     | undefined;
   /** Whether the operator writes the kind for its own use. */
   readonly isInternal: boolean;
-  /** The fields of the kind, below `spec` if it has one. Strings describe their format in `x-lvs-form`. */
+  /**
+   * The fields of the kind, below `spec` if it has one. The schema of a string describes its format in our extension
+   * `x-lvs-form`.
+   */
   readonly schema: OpenApiSchema;
   /** The schema of the status, or undefined if the kind has none. */
   readonly status: OpenApiSchema | undefined;
   /**
-   * The validation rules. `promise` says what holds for every valid object, and `beyondApiServer` what the API server
+   * The validation rules. `guarantee` says what holds for every valid object, and `beyondApiServer` what the API server
    * cannot check.
    */
   readonly rules: readonly {
     readonly name: string;
-    readonly promise: string;
+    readonly guarantee: string;
     readonly beyondApiServer?: string;
   }[];
 }
@@ -44,8 +47,8 @@ export function kindReferences(): readonly KindReference[] {
         purpose,
         resource: { plural, shortName, scope },
         isInternal: isInternal ?? false,
-        schema: openApiSchema(spec, { forms: true }),
-        status: status && statusOpenApi(status, { forms: true }),
+        schema: openApiSchema(spec, { keepsFormatDescriptions: true }),
+        status: status && statusOpenApi(status, { keepsFormatDescriptions: true }),
         rules,
       }),
     ),
@@ -57,7 +60,7 @@ export function kindReferences(): readonly KindReference[] {
       resource: undefined,
       isInternal: false,
       status: undefined,
-      schema: openApiSchema(directorConfigurationSchema, { forms: true }),
+      schema: openApiSchema(directorConfigurationSchema, { keepsFormatDescriptions: true }),
       rules: directorConfigurationRules,
     },
   ];

@@ -6,7 +6,7 @@
 import { isRecord } from '#base';
 import type { BackendTlsPolicyResource } from './backend-tls-policy/backend-tls-policy.ts';
 import { gatewayApiGroup, gatewayApiVersion } from './gateway/gateway.ts';
-import { isGuarded, listClosedMatches } from './http-route/closed-matches.ts';
+import { hasAuthFilter, listClosedMatches } from './http-route/closed-matches.ts';
 import type { RouteKind } from './http-route/parse-route-rule.ts';
 import { routeRangesAnnotation } from './http-route/source-ranges.ts';
 import { ingressApiVersion } from './ingress/ingress.ts';
@@ -41,15 +41,15 @@ export function makeStandIn(
   const ref = readStandInRef(value);
   if (ref === undefined) return undefined;
   const { kind, ...metadata } = ref;
-  const head = { apiVersion: gatewayApiVersion, kind, metadata };
-  const written = fieldsOf(value);
-  const spec = fieldsOf(written['spec']);
-  if (kind === 'Ingress') return lastGood === undefined ? closeIngress(metadata, written) : undefined;
+  const typeAndMetadata = { apiVersion: gatewayApiVersion, kind, metadata };
+  const writtenObject = fieldsOf(value);
+  const spec = fieldsOf(writtenObject['spec']);
+  if (kind === 'Ingress') return lastGood === undefined ? closeIngress(metadata, writtenObject) : undefined;
   if (kind !== 'HTTPRoute' && kind !== 'GRPCRoute')
-    return closeTargets(head, spec, lastGood?.kind === 'BackendTLSPolicy' ? lastGood : undefined);
+    return closeTargets(typeAndMetadata, spec, lastGood?.kind === 'BackendTLSPolicy' ? lastGood : undefined);
   const validRulesRoute =
-    lastGood === undefined && !isDuplicate ? keepValidRules(kind, written, spec) : undefined;
-  return validRulesRoute ?? closeGuardedRules(kind, head, spec, hasSourceRanges(written));
+    lastGood === undefined && !isDuplicate ? keepValidRules(kind, writtenObject, spec) : undefined;
+  return validRulesRoute ?? closeGuardedRules(kind, typeAndMetadata, spec, hasSourceRanges(writtenObject));
 }
 
 function hasSourceRanges(route: Fields): boolean {
@@ -73,7 +73,7 @@ function closeIngress(names: Fields, { metadata, spec }: Fields): Resource | und
 
 /**
  * Returns the route with its valid rules, and with rules that fail the requests of the invalid ones, as in a cluster.
- * Returns undefined if the mistake is outside the rules.
+ * Those rules have no backends, so their requests get an error. Returns undefined if the mistake is outside the rules.
  */
 function keepValidRules(kind: RouteKind, route: Fields, spec: Fields): Resource | undefined {
   const parseRule = (rule: unknown) => tryParse({ ...route, spec: { ...spec, rules: [rule] } });
@@ -95,29 +95,32 @@ function keepValidRules(kind: RouteKind, route: Fields, spec: Fields): Resource 
  */
 function closeGuardedRules(
   kind: RouteKind,
-  head: Fields,
+  typeAndMetadata: Fields,
   spec: Fields,
   guardsAllRules: boolean,
 ): Resource | undefined {
-  const guarded = listOf(spec['rules']).filter((rule) => guardsAllRules || isGuarded(rule));
-  if (guarded.length === 0) return undefined;
+  const guardedRules = listOf(spec['rules']).filter((rule) => guardsAllRules || hasAuthFilter(rule));
+  if (guardedRules.length === 0) return undefined;
   // The Gateway API gives a match to the oldest route, so this date makes the stand-in win against the last good
   // version.
-  const metadata = { ...fieldsOf(head['metadata']), creationTimestamp: '1970-01-01T00:00:00Z' };
+  const metadata = { ...fieldsOf(typeAndMetadata['metadata']), creationTimestamp: '1970-01-01T00:00:00Z' };
   const parseSpec = (fields: Fields) =>
-    tryParse({ ...head, metadata, spec: fields }, { unknownFields: 'ignore' });
+    tryParse({ ...typeAndMetadata, metadata, spec: fields }, { unknownFields: 'ignore' });
   const parentRefs = listOf(spec['parentRefs']).filter((parent) => parseSpec({ parentRefs: [parent] }));
   const writtenHostnames = listOf(spec['hostnames']).map((name) => String(name).toLowerCase());
   const hostnames = writtenHostnames.filter((name) => parseSpec({ parentRefs, hostnames: [name] }));
   if (writtenHostnames.length > 0 && hostnames.length === 0) return undefined;
   return joinRules(
-    guarded
+    guardedRules
       .flatMap((rule) => listClosedMatches(kind, rule, guardsAllRules))
       .flatMap((match) => parseSpec({ parentRefs, hostnames, rules: [{ matches: [match] }] }) ?? []),
   );
 }
 
-/** @param routes versions of one route that differ only in their rules */
+/**
+ * Merges the rules of several routes into the first route.
+ * @param routes versions of one route that differ only in their rules
+ */
 function joinRules(routes: readonly Resource[]): Resource | undefined {
   const [first] = routes;
   const rules = routes.flatMap(({ spec }) => listOf(fieldsOf(spec)['rules']));
@@ -129,7 +132,7 @@ function joinRules(routes: readonly Resource[]): Resource | undefined {
  * the last good version covers are left out.
  */
 function closeTargets(
-  head: Fields,
+  typeAndMetadata: Fields,
   spec: Fields,
   lastGood: BackendTlsPolicyResource | undefined,
 ): Resource | undefined {
@@ -156,9 +159,9 @@ function closeTargets(
     );
   if (targetRefs.length === 0) return undefined;
   // The oldest policy for a target wins, so this date makes the stand-in lose to any valid policy.
-  const metadata = { ...fieldsOf(head['metadata']), creationTimestamp: '9999-01-01T00:00:00Z' };
+  const metadata = { ...fieldsOf(typeAndMetadata['metadata']), creationTimestamp: '9999-01-01T00:00:00Z' };
   const validation = { hostname: 'invalid', caCertificateRefs: [], subjectAltNames: [] };
-  return { ...head, metadata, spec: { targetRefs, validation } } as unknown as Resource;
+  return { ...typeAndMetadata, metadata, spec: { targetRefs, validation } } as unknown as Resource;
 }
 
 function tryParse(...input: Parameters<typeof parseResource>): Resource | undefined {

@@ -15,7 +15,10 @@ export function countResponses(metrics: ClusterMetrics): (response: ApiResponse)
   };
 }
 
-/** Provides the metrics of watches, labelled with their keys in `watches`. */
+/**
+ * Registers the functions that compute the metrics of the watches at each scrape. Each watch is labelled with its key
+ * in `watches`.
+ */
 export function provideWatchMetrics(
   metrics: ClusterMetrics,
   watches: Readonly<Record<string, WatchSource>>,
@@ -46,7 +49,7 @@ export function provideWatchMetrics(
   provide('lvs_operator_watch_errors_total', ({ counters }) => counters.failures);
 }
 
-/** Returns a callback that records the metrics of every attempt in the named queue. */
+/** Returns a callback that records the metrics of every attempt to process an item of the named work queue. */
 export function observeWork(metrics: ClusterMetrics, queue: string): (work: FinishedWork) => void {
   return ({ waitedMs, workedMs, isFailed }) => {
     metrics.observe('lvs_operator_queue_wait_seconds', { queue }, waitedMs / 1000);
@@ -61,7 +64,7 @@ export function provideQueueMetrics(
   queues: Readonly<Record<string, () => Pick<WorkQueue, 'size' | 'running' | 'added'> | undefined>>,
 ): void {
   const read = (key: 'size' | 'running' | 'added') => () =>
-    Object.entries(queues).map(([queue, current]) => [{ queue }, current()?.[key] ?? 0] as const);
+    Object.entries(queues).map(([queue, getQueue]) => [{ queue }, getQueue()?.[key] ?? 0] as const);
   metrics.provide('lvs_operator_queue_depth', read('size'));
   metrics.provide('lvs_operator_queue_adds_total', read('added'));
   metrics.provide('lvs_operator_queue_running', read('running'));

@@ -6,7 +6,11 @@
  * by the rules of `api`. A store of ten thousand objects stays small. All decisions are left to `plan`, `controller`
  * and `director`.
  */
-export { apiServerSlices, parseApiServerSlice, type ApiServerSliceRecord } from './core/api-server-slice.ts';
+export {
+  apiServerSliceSelector,
+  parseApiServerSlice,
+  type ApiServerSliceRecord,
+} from './core/api-server-slice.ts';
 export {
   parseBackendTlsPolicy,
   type BackendTlsPolicyRecord,
@@ -16,7 +20,7 @@ export {
   caCertificatesKey,
   passwordsReportKey,
   certificateReportName,
-  certificateReports,
+  certificateReportSelector,
   dnsBackendKey,
   formatCertificateReport,
   lastGoodSentence,
@@ -36,13 +40,13 @@ export {
 export { computeClusterFacts } from './core/cluster-facts.ts';
 export { connectCluster, type ClusterConnection, type ConnectClusterOptions } from './connection.ts';
 export {
-  directorPods,
+  directorPodSelector,
   parseDirectorPod,
   type DirectorPodRecord,
   type DirectorPodFault,
 } from './core/director-pod.ts';
 export {
-  canRespond,
+  canGetClients,
   endpointSliceIndexes,
   parseEndpointSlice,
   type EndpointPort,
@@ -52,7 +56,7 @@ export {
 } from './core/endpoint-slice.ts';
 export {
   listenerSetIndexes,
-  gatewayController,
+  gatewayControllerName,
   parseGateway,
   parseListenerSet,
   type ClientValidation,
@@ -79,7 +83,7 @@ export {
   type RouteParent,
 } from './gateway-api/gateway-route.ts';
 export {
-  listRefs,
+  listRuleServices,
   parseGrpcRoute,
   parseHttpRoute,
   ruleOf,
@@ -105,7 +109,7 @@ export { directorLabel, drainAnnotation, isDirectorNode, parseNode, type NodeRec
 export { isOwnerOfType } from './owner.ts';
 export {
   labelIndexValue,
-  livePods,
+  livePodSelector,
   podIndexes,
   podParser,
   type PodIndex,
@@ -160,7 +164,7 @@ export { parseServiceCidr, type ServiceCidrRecord } from './core/service-cidr.ts
 export {
   acceptedCondition,
   readyCondition,
-  loadBalancerServices,
+  loadBalancerServiceSelector,
   parseService,
   parseServicePort,
   type IngressRecord,
@@ -177,11 +181,11 @@ export {
   mapSwitchPorts,
   switchPodLabels,
   switchServiceLabels,
-  switchServices,
+  switchServiceSelector,
   type SwitchPort,
   type SwitchServiceRecord,
 } from './core/switch-service.ts';
 export { parseTlsRoute, type TlsRoute } from './gateway-api/tls-route.ts';
 export { watchKind, type WatchedKind, type WatchKindOptions } from './watch-kind.ts';
 export { defaultQuotas, makeQuotas, type Quotas } from './quotas.ts';
-export { definitionType, httpRouteDefinition, parseRouteDefinition } from './gateway-api/route-definition.ts';
+export { crdType, httpRouteCrdSelector, parseHttpRouteCrd } from './gateway-api/route-definition.ts';

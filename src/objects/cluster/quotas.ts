@@ -1,16 +1,16 @@
 /**
- * The quotas that keep a namespace from starving others on the shared L7 switches.
+ * The quotas that keep a namespace from starving others on the shared L7 switches (HAProxy).
  *
  * `entries` counts the pairs of hostname and path at each listener, which take memory. `conditions` counts the matches
  * on a method, header, query or regular expression: many requests are tested against all conditions of their Gateway,
  * at a quarter of a microsecond each. `bytes` is the size of filters and conditions; each byte takes up to eight in the
- * state directory. `steps` is the cost of regular expressions for each byte of a request, which bounds the time for
- * which one long request can occupy a thread.
+ * state directory. `steps` is the number of backtracking steps that regular expressions can take for each byte of a
+ * request, which bounds the time for which one long request can occupy a thread.
  *
  * A backend takes 65 kB with its share of the unused backends that are kept in reserve, a port 190 kB and a server slot
- * 4.5 kB. The two HAProxy workers of a reload must fit into the chart's 1 GiB. The L7 switches reread each certificate
- * and keep it in memory. `addedListeners` and `addedPorts` limit what the ListenerSets of a namespace add to one
- * Gateway.
+ * (HAProxy's entry for one server) 4.5 kB. The two HAProxy workers of a reload must fit into the chart's memory limit
+ * of 1 GiB. The L7 switches reread each certificate and keep it in memory. `addedListeners` and `addedPorts` limit what
+ * the ListenerSets of a namespace add to one Gateway.
  */
 export const defaultQuotas = {
   namespace: {
@@ -33,7 +33,10 @@ export type Quotas = {
   readonly [Scope in keyof typeof defaultQuotas]: Readonly<(typeof defaultQuotas)[Scope]>;
 };
 
-/** @param valueOf gets a name such as `total.ports`, and returns undefined for the default */
+/**
+ * Returns the quotas, with the defaults for those that are not configured.
+ * @param valueOf gets a name such as `total.ports`, and returns undefined for the default
+ */
 export function makeQuotas(valueOf: (name: string) => number | undefined): Quotas {
   const scopes = Object.entries(defaultQuotas).map(([scope, defaults]) => [
     scope,

@@ -28,7 +28,10 @@ export interface WatchKindOptions<T, I extends string> extends ListOptions {
    * Whether an optional kind also counts as absent if RBAC denies reading it, as the role of an earlier release may.
    */
   readonly mayBeDenied?: boolean;
-  /** Whether there are other signs that objects exist. If so, an empty first list must be confirmed by a second. */
+  /**
+   * Whether there are other signs that objects of this kind exist. If so, an empty first list must be confirmed by a
+   * second, because the list may be incomplete.
+   */
   readonly expectsEntries?: () => boolean;
 }
 

@@ -1,13 +1,16 @@
 import { formatCount } from '#base';
 import { maxListed } from './limits.ts';
 
-/** A note tells of something that is skipped on purpose. */
+/** A note reports something that is skipped on purpose. */
 export type Severity = 'error' | 'warning' | 'note';
-export type Counts = Readonly<Record<Severity, number>>;
+export type SeverityCounts = Readonly<Record<Severity, number>>;
 
 const severities = ['error', 'warning', 'note'] as const;
 
-/** Keeps the first problems of each file and counts the others, because locating one costs as much as parsing. */
+/**
+ * Keeps the first problems of each file and only counts the others, because finding the line of a problem costs as much
+ * as parsing its document.
+ */
 export class CappedProblemList<Problem> {
   readonly listed: Problem[] = [];
   readonly omitted: Record<Severity, number> = { error: 0, warning: 0, note: 0 };
@@ -25,13 +28,13 @@ export class CappedProblemList<Problem> {
     this.listed.push(describe());
   }
 
-  addOmitted(counts: Partial<Counts>): void {
+  addOmitted(counts: Partial<SeverityCounts>): void {
     for (const severity of severities) this.omitted[severity] += counts[severity] ?? 0;
   }
 }
 
 /** Returns a line such as `Not listed: 980 more errors, 1 more warning.`, or none. */
-export function formatOmitted(counts: Partial<Counts>): readonly string[] {
+export function formatOmitted(counts: Partial<SeverityCounts>): readonly string[] {
   const parts = severities.flatMap((severity) => {
     const count = counts[severity] ?? 0;
     return count === 0 ? [] : formatCount(count, `more ${severity}`);

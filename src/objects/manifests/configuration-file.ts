@@ -1,6 +1,6 @@
 import { parseDirectorConfiguration, type DirectorConfiguration } from '#api';
 import { LvsError } from '#base';
-import { parseAsKubectl } from './kubectl-forms.ts';
+import { parseAsKubectl } from './kubectl-conversions.ts';
 import { maxListed } from './limits.ts';
 import { isConfiguration } from './manifest-entry.ts';
 import { formatPosition, positionInDocument, type DocumentText } from './position.ts';
@@ -21,8 +21,8 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
   const rejectAt = (piece: DocumentText, problems: readonly SettingError[]): LvsError => {
     const lines = new CappedProblemList<string>();
     for (const { offset, message } of problems) {
-      const at = () => positionInDocument(piece, typeof offset === 'number' ? offset : offset());
-      lines.add('error', file, () => `${formatPosition({ file, ...at() })}: ${message}`);
+      const getPosition = () => positionInDocument(piece, typeof offset === 'number' ? offset : offset());
+      lines.add('error', file, () => `${formatPosition({ file, ...getPosition() })}: ${message}`);
     }
     return reject(file, [...lines.listed, ...formatOmitted(lines.omitted)]);
   };
@@ -44,12 +44,13 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
         : `needs one document of kind DirectorConfiguration, and has ${count}`;
     throw rejectAt(wholeFile, [{ offset: 0, message }]);
   }
-  const { piece, index, value, warnings, ambiguous } = document;
+  const { piece, index, value, warnings, ambiguous: ambiguousScalars } = document;
   // In manifests, a duplicate key or an unknown tag is tolerated, as kubectl does. kubectl never reads a configuration,
   // so here they are errors.
   const mistakes = warnings.filter(({ isMistake }) => isMistake);
   if (mistakes.length > 0) throw rejectAt(piece, mistakes);
-  const { result } = parseAsKubectl(value, ambiguous, parseDirectorConfiguration);
+  // `parseAsKubectl` also accepts the scalars that kubectl would convert, such as `yes` for true.
+  const { result } = parseAsKubectl(value, ambiguousScalars, parseDirectorConfiguration);
   if (result.ok) return result.value;
   throw rejectAt(
     piece,
@@ -61,6 +62,7 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
 }
 
 interface SettingError {
+  /** The offset in the text of the document. It is a function where finding it is expensive. */
   readonly offset: number | (() => number);
   readonly message: string;
 }

@@ -24,16 +24,17 @@ type Decoded = { readonly ok: true; readonly text: string } | TextFailure;
  */
 export function decodeText(bytes: Uint8Array, options: DecodeOptions = {}): Decoded {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  const start = buffer.toString('hex', 0, 4);
-  if (start === 'fffe0000' || start === '0000feff')
+  const firstBytesHex = buffer.toString('hex', 0, 4);
+  if (firstBytesHex === 'fffe0000' || firstBytesHex === '0000feff')
     return rejectAt('', 0, 'is UTF-32; save the file as UTF-8');
-  const encoding = encodings.find(({ starts }) => starts.test(start));
+  const encoding = utf16Encodings.find(({ starts }) => starts.test(firstBytesHex));
   const decoded =
     encoding === undefined ? decodeUtf8(buffer, options) : decodeUtf16(buffer, encoding.isBigEndian);
   if (!decoded.ok) return decoded;
   const text = decoded.text.replaceAll(/\r{1,2}\n?/g, toLineFeeds).replaceAll(/^\ufeff+/gm, '');
-  const zero = text.indexOf('\0');
-  if (zero >= 0) return rejectAt(text, zero, describeZero(text.slice(zero, zero + 8)));
+  const zeroByteIndex = text.indexOf('\0');
+  if (zeroByteIndex >= 0)
+    return rejectAt(text, zeroByteIndex, describeZero(text.slice(zeroByteIndex, zeroByteIndex + 8)));
   return { ok: true, text: text.endsWith('\x1a') ? text.slice(0, -1) : text };
 }
 
@@ -45,7 +46,7 @@ function describeZero(following: string): string {
 }
 
 /** UTF-16 begins with a byte order mark, or with two ASCII characters. */
-const encodings = [
+const utf16Encodings = [
   { starts: /^(fffe|(?!00)..00(?!00)..00)/, isBigEndian: false },
   { starts: /^(feff|00(?!00)..00(?!00)..)/, isBigEndian: true },
 ];

@@ -46,8 +46,9 @@ export function writeDrainedServers(stateDirectory: string, addresses: readonly 
 const pollMs = 1000;
 
 /**
- * The addresses of `lvs-operator drain server` on a host. The command writes them into the state directory instead of
- * the manifests, which other tools may own. The director and the L7 switch add them to `drainedAddresses`.
+ * The server addresses that a user has drained with `lvs-operator drain server` on a host. The command writes them into
+ * the state directory instead of the manifests, which other tools may own. The director and the L7 switch add them to
+ * `drainedAddresses` of the RealServers.
  */
 export class DrainedServers {
   readonly #options: { readonly stateDirectory: string; readonly timers: Timers; readonly logger: Logger };
@@ -55,7 +56,7 @@ export class DrainedServers {
   #problem: string | undefined;
   /** Caches the drained copy of each RealServer, so that an unchanged RealServer keeps its identity. */
   #drainedCopies = new WeakMap<RealServerResource, RealServerResource>();
-  #cancel = (): void => {};
+  #cancelPoll = (): void => {};
 
   constructor(options: {
     readonly stateDirectory: string;
@@ -71,7 +72,7 @@ export class DrainedServers {
   }
 
   watch(onChange: () => void): void {
-    this.#cancel = this.#options.timers.after(pollMs, () => {
+    this.#cancelPoll = this.#options.timers.after(pollMs, () => {
       this.watch(onChange);
       if (this.#read()) onChange();
     });
@@ -83,7 +84,7 @@ export class DrainedServers {
   }
 
   close(): void {
-    this.#cancel();
+    this.#cancelPoll();
   }
 
   #drain(resource: RealServerResource): RealServerResource {

@@ -9,7 +9,7 @@ import {
   type RemovalLimits,
   type Timers,
 } from '#base';
-import { ProblemList, type ManifestReport } from './findings.ts';
+import { ProblemList, type ManifestReport } from './problem-list.ts';
 import { keepLastGood, keepRejected } from './last-good.ts';
 import type { ManifestFolder } from './manifest-folder.ts';
 import type { ManifestObject, ManifestReading } from './reading.ts';
@@ -21,7 +21,10 @@ export interface FolderSourceOptions {
   readonly folder: ManifestFolder;
   /** The objects that an earlier process has accepted. */
   readonly lastGood: { load(): { readonly objects: Objects }; listNames(): ReadonlySet<string> | Objects };
-  /** @default the limits defined in `base` */
+  /**
+   * How many objects may vanish at once before their removal is held, which means postponed until a second read
+   * confirms it. @default the limits defined in `base`
+   */
   readonly removalLimits?: RemovalLimits;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -33,6 +36,9 @@ export interface FolderState extends ManifestReport {
   readonly objects: Objects;
   /** Objects that are present in a file but invalid. */
   readonly brokenObjects: ManifestReading['brokenObjects'];
+  /**
+   * The invalid routes, Ingresses and BackendTLSPolicies as they were written. The L7 switch makes their requests fail.
+   */
   readonly rejected: ManifestReading['rejected'];
   /** Why the folder itself cannot be read. */
   readonly error: LvsError | undefined;
@@ -44,7 +50,7 @@ export interface FolderState extends ManifestReport {
 
 /** A timer may fire this much early. */
 const timerSlackMs = 5;
-/** While the folder cannot be read, a held removal is checked again this often. */
+/** While the folder cannot be read, a removal that awaits confirmation is checked again this often. */
 const recheckMs = 1000;
 
 /**
@@ -71,7 +77,7 @@ export class FolderSource {
     this.#onChange = onChange;
     const { folder } = this.#options;
     folder.watch(() => {
-      // Only a complete reading can confirm a removal.
+      // Only a read of the whole folder can confirm a held removal.
       if (
         this.#applyReading(
           () => (this.#heldRemoval === undefined ? folder.readChanged() : folder.read()),
@@ -103,24 +109,27 @@ export class FolderSource {
     if (isAfterEvent && result === this.#lastReading) return false;
     this.#lastReading = result;
     const [reading, error] = result instanceof LvsError ? [undefined, result] : [result, undefined];
-    const last = this.#state;
-    const before = last?.objects ?? this.#loadLastGood(reading);
+    const previousState = this.#state;
+    const previousObjects = previousState?.objects ?? this.#loadLastGood(reading);
     const objects =
       reading === undefined
-        ? before
-        : this.#holdMassRemoval(before, keepLastGood(before, reading), requestedMs);
+        ? previousObjects
+        : this.#holdMassRemoval(previousObjects, keepLastGood(previousObjects, reading), requestedMs);
     const { problems, notices, omitted, configurations } = reading ?? new ProblemList().finish();
     this.#state = {
       objects,
-      brokenObjects: reading?.brokenObjects ?? last?.brokenObjects ?? new Map(),
-      rejected: reading === undefined ? (last?.rejected ?? []) : keepRejected(last?.rejected ?? [], reading),
+      brokenObjects: reading?.brokenObjects ?? previousState?.brokenObjects ?? new Map(),
+      rejected:
+        reading === undefined
+          ? (previousState?.rejected ?? [])
+          : keepRejected(previousState?.rejected ?? [], reading),
       problems,
       notices,
       omitted,
       configurations,
       error,
       heldRemovals: this.#heldRemoval?.keys.size ?? 0,
-      isComplete: (last?.isComplete ?? before.size > 0) || reading?.isComplete === true,
+      isComplete: (previousState?.isComplete ?? previousObjects.size > 0) || reading?.isComplete === true,
     };
     this.#onReading(this.#state);
     this.#scheduleRecheck();
@@ -132,35 +141,47 @@ export class FolderSource {
     const { lastGood, clock, removalLimits } = this.#options;
     if (reading?.isComplete === true) {
       const nowMs = clock.monotonicMs();
-      const list = compareNames(lastGood.listNames(), reading.objects);
-      if (evaluateRemoval({ ...list, requestedMs: nowMs, nowMs }, undefined, removalLimits) === undefined)
+      const comparison = compareNames(lastGood.listNames(), reading.objects);
+      if (
+        evaluateRemoval({ ...comparison, requestedMs: nowMs, nowMs }, undefined, removalLimits) === undefined
+      )
         return new Map();
     }
     return lastGood.load().objects;
   }
 
-  /** @returns the objects of the reading, and the missing ones while their removal is held */
-  #holdMassRemoval(before: Objects, readObjects: Objects, requestedMs: number): Objects {
+  /**
+   * Postpones a mass removal until a second read confirms it.
+   * @returns the objects that were read, and also the missing ones while their removal is held
+   */
+  #holdMassRemoval(previousObjects: Objects, readObjects: Objects, requestedMs: number): Objects {
     const { clock, logger, removalLimits } = this.#options;
-    const last = this.#heldRemoval;
-    if (last === undefined && listEdits(before, readObjects).every(({ newValue }) => newValue !== undefined))
+    const previousHeld = this.#heldRemoval;
+    if (
+      previousHeld === undefined &&
+      listEdits(previousObjects, readObjects).every(({ newValue }) => newValue !== undefined)
+    )
       return readObjects;
-    const list = compareNames(before, readObjects);
-    const held = evaluateRemoval({ ...list, requestedMs, nowMs: clock.monotonicMs() }, last, removalLimits);
-    const { removed, knownCount } = list;
+    const comparison = compareNames(previousObjects, readObjects);
+    const held = evaluateRemoval(
+      { ...comparison, requestedMs, nowMs: clock.monotonicMs() },
+      previousHeld,
+      removalLimits,
+    );
+    const { removed, knownCount } = comparison;
     this.#heldRemoval = held && { ...held, keys: removed };
     if (held === undefined) {
-      if (last !== undefined)
+      if (previousHeld !== undefined)
         logger.info('a second reading decided which objects are removed', { removed: removed.size });
       return readObjects;
     }
     // A read that lacks a different set of objects restarts the wait.
-    if (held !== last)
+    if (held !== previousHeld)
       logger.warn('most objects are missing from the folder; they stay until a second reading agrees', {
         known: knownCount,
         missing: removed.size,
       });
-    return new Map([...readObjects, ...[...before].filter(([name]) => removed.has(name))]);
+    return new Map([...readObjects, ...[...previousObjects].filter(([name]) => removed.has(name))]);
   }
 
   #scheduleRecheck(): void {
@@ -185,12 +206,12 @@ function tryReading(read: () => ManifestReading): ManifestReading | LvsError {
 }
 
 function compareNames(
-  known: ReadonlySet<string> | Objects,
-  listed: Objects,
+  knownNames: ReadonlySet<string> | Objects,
+  listedObjects: Objects,
 ): { removed: Set<string>; knownCount: number; listedCount: number } {
   const removed = new Set<string>();
-  known.forEach((_: unknown, name: string) => {
-    if (!listed.has(name)) removed.add(name);
+  knownNames.forEach((_: unknown, name: string) => {
+    if (!listedObjects.has(name)) removed.add(name);
   });
-  return { removed, knownCount: known.size, listedCount: listed.size };
+  return { removed, knownCount: knownNames.size, listedCount: listedObjects.size };
 }

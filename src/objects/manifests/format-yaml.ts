@@ -24,7 +24,8 @@ export function formatYaml(value: unknown): string {
   return (
     document
       .toString({ lineWidth: 0, flowCollectionPadding: false, doubleQuotedAsJSON: true })
-      // JSON leaves these as they are, but YAML 1.1 rejects them or reads them as line breaks, or they reorder text.
+      // JSON quoting leaves these characters unescaped, but YAML 1.1 rejects them or reads them as line breaks, or they
+      // change the direction of the displayed text.
       .replaceAll(
         /[\u007f-\u009f\u2028\u2029\ufeff\ufffe\uffff\p{Bidi_Control}]/gu,
         (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,

@@ -8,10 +8,10 @@
  * object, and to `plan` across objects.
  */
 export { readDirectorConfiguration } from './configuration-file.ts';
-export { formatManifestProblem, type ManifestProblem } from './findings.ts';
+export { formatManifestProblem, type ManifestProblem } from './problem-list.ts';
 export { FolderSource, type FolderSourceOptions, type FolderState } from './folder-source.ts';
 export { formatYaml } from './format-yaml.ts';
-export { takeSource, writeNetworksAsText, type KnownDocuments } from './manifest-document.ts';
+export { takeParseCacheEntry, writeNetworksAsText, type YamlParseCache } from './manifest-document.ts';
 export {
   openManifestFolder,
   readManifestFolder,
@@ -29,7 +29,12 @@ export {
   type ManifestReading,
 } from './reading.ts';
 export { readSavedObjects } from './saved-objects.ts';
-export { formatOmitted, CappedProblemList, type Counts, type Severity } from './capped-problem-list.ts';
+export {
+  formatOmitted,
+  CappedProblemList,
+  type SeverityCounts,
+  type Severity,
+} from './capped-problem-list.ts';
 export { withStandIns } from './stand-ins.ts';
 export { readYamlDocuments } from './yaml-documents.ts';
 export {

@@ -15,14 +15,18 @@ export function keepLastGood(
   if (reading.isComplete) return reading.objects;
   const { objects, brokenObjects } = reading;
   const isUnknown = unknownFilesOf(reading);
-  const kept = new Map(objects);
+  const keptObjects = new Map(objects);
   for (const [key, object] of last) {
-    if (!kept.has(key) && (brokenObjects.has(key) || isUnknown(object.file))) kept.set(key, object);
+    if (!keptObjects.has(key) && (brokenObjects.has(key) || isUnknown(object.file)))
+      keptObjects.set(key, object);
   }
-  return kept;
+  return keptObjects;
 }
 
-/** Returns the rejected objects of a reading, and the earlier ones in files that cannot be read now. */
+/**
+ * Returns the invalid objects of a read as they were written, and those of the previous read (`last`) whose files
+ * cannot be read now.
+ */
 export function keepRejected(
   last: readonly RejectedObject[],
   reading: ManifestReading,
@@ -47,8 +51,8 @@ export function keepRejected(
  * incomplete.
  */
 function unknownFilesOf({ files, incompletePaths }: ManifestReading): (file: string) => boolean {
-  const present = new Set(files);
+  const presentFiles = new Set(files);
   return (file) =>
     incompletePaths.some((path) => file === path || file.startsWith(`${path}/`)) ||
-    (incompletePaths.length > 0 && !present.has(file));
+    (incompletePaths.length > 0 && !presentFiles.has(file));
 }

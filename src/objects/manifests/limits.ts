@@ -1,4 +1,7 @@
-/** The limits on input; docs/hosts/files.md has those that a user can meet. Each is checked before the work that it bounds. */
+/**
+ * The limits on manifest input. docs/hosts/files.md lists those that a user can reach. Each limit is checked before the
+ * work that it bounds.
+ */
 
 const mebibyte = 1024 * 1024;
 
@@ -27,9 +30,9 @@ export const maxObjectTokens = 400_000;
 export const maxObjectCharacters = 4 * mebibyte;
 /** The limit for a List that cannot be split into its items, because they share YAML anchors. A List of 4 MiB fits. */
 export const maxDocumentTokens = 2_500_000;
-/** Far above the limit of any field. */
+/** The length limit of any list or mapping in a spec. It is far above the limit of any field. */
 export const maxListEntries = 10_000;
-/** The values that aliases may add to a document. */
+/** The limits on the number of values that the expansion of YAML aliases may add to a document. */
 export const maxAliasValues = { perCharacter: 50, total: 2_000_000 };
 
 /** How many problems of one severity are listed. The others are counted. */

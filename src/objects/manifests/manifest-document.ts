@@ -9,7 +9,7 @@ type ObjectYamlError = YamlError & { readonly ref: ObjectRef | undefined };
 
 /**
  * The result of parsing one piece of YAML text. It is cached as long as the text occurs in a file, so its `resource`
- * objects stay the same from reading to reading.
+ * objects keep their identity from one read of the folder to the next.
  */
 export interface ManifestDocument {
   readonly text: string;
@@ -20,13 +20,14 @@ export interface ManifestDocument {
 }
 
 /**
- * The parsed content of documents that an earlier process saved, keyed by `digestOf` their text. YAML parsing takes
- * most of the startup time, so a known document is not parsed again. All validation in `api` still applies.
+ * The plain data of YAML documents that an earlier process has parsed and saved, keyed by the digest of their text.
+ * YAML parsing takes most of the startup time, so a document in this cache is not parsed again. All validation in `api`
+ * still applies.
  */
-export type KnownDocuments = ReadonlyMap<string, unknown>;
+export type YamlParseCache = ReadonlyMap<string, unknown>;
 
 /** The content of a document with one object. */
-interface DocumentSource {
+interface ParseCacheEntry {
   readonly digest: string;
   /** Plain data, as it was written: without defaults. */
   readonly value: unknown;
@@ -35,10 +36,10 @@ interface DocumentSource {
 const sources = new WeakMap<Resource, { readonly text: string; readonly value: unknown }>();
 
 /**
- * Returns the source of an object for `KnownDocuments`, and forgets it to save memory. Returns undefined if it was
- * already taken, or if the document also contains other objects.
+ * Returns the digest and plain data of an object's document, to be saved as a `YamlParseCache`, and forgets them to
+ * save memory. Returns undefined if they were already taken, or if the document also contains other objects.
  */
-export function takeSource(resource: Resource): DocumentSource | undefined {
+export function takeParseCacheEntry(resource: Resource): ParseCacheEntry | undefined {
   const source = sources.get(resource);
   sources.delete(resource);
   return source && { digest: digestOf(source.text), value: source.value };
@@ -57,13 +58,17 @@ function digestOf(text: string): string {
   return createHash('sha256').update(text).digest('base64');
 }
 
-export function parseManifestDocument(text: string, known?: KnownDocuments): ManifestDocument {
-  return reuseKnownDocument(text, known) ?? parseDocument(text);
+export function parseManifestDocument(text: string, parseCache?: YamlParseCache): ManifestDocument {
+  return readFromParseCache(text, parseCache) ?? parseDocument(text);
 }
 
 /** Returns undefined if the text is new or the object is now rejected. Parsing the text then locates the mistake. */
-function reuseKnownDocument(text: string, known: KnownDocuments | undefined): ManifestDocument | undefined {
-  const value = known === undefined || known.size === 0 ? undefined : known.get(digestOf(text));
+function readFromParseCache(
+  text: string,
+  parseCache: YamlParseCache | undefined,
+): ManifestDocument | undefined {
+  const value =
+    parseCache === undefined || parseCache.size === 0 ? undefined : parseCache.get(digestOf(text));
   // Earlier releases also saved documents with octal numbers, which need a warning.
   if (value === undefined || /:\s+0\d/.test(text)) return undefined;
   const entries = parseEntries(value, [], { documentIndex: 0, prefix: [] });
@@ -100,7 +105,7 @@ function parseDocument(text: string): ManifestDocument {
 
 /**
  * Whether the text hardly resembles an object: it is not valid YAML, has an object without a readable name, or has over
- * 100 unlisted problems.
+ * 100 problems beyond those that are listed.
  */
 export function isUnreadable({ yamlProblems, entries }: ManifestDocument): boolean {
   return (
@@ -113,9 +118,9 @@ export function isUnreadable({ yamlProblems, entries }: ManifestDocument): boole
 }
 
 function rememberSource(text: string, value: unknown, entries: readonly ManifestEntry[]): void {
-  const [only, ...others] = entries;
-  if (only?.resource === undefined || others.length > 0 || only.prefix.length > 0) return;
-  sources.set(only.resource, { text, value });
+  const [firstEntry, ...others] = entries;
+  if (firstEntry?.resource === undefined || others.length > 0 || firstEntry.prefix.length > 0) return;
+  sources.set(firstEntry.resource, { text, value });
 }
 
 /** Offset of the field at `path` of an entry. */

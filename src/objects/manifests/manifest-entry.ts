@@ -19,11 +19,14 @@ import {
   type ResourceResult,
 } from '#api';
 import { formatNumber, isRecord } from '#base';
-import { parseAsKubectl } from './kubectl-forms.ts';
+import { parseAsKubectl } from './kubectl-conversions.ts';
 import { maxListed, maxListEntries } from './limits.ts';
 import type { AmbiguousScalar, YamlError } from './yaml-value.ts';
 
-/** One object in a document: a resource, a configuration, a foreign object, or a rejected one with its problems. */
+/**
+ * One object in a document: one of our resources, a DirectorConfiguration, an object for another program (`foreign`),
+ * or a rejected object with its problems.
+ */
 export interface ManifestEntry {
   /** The index of the document in the text. `prefix` is the object's path in it, because a List holds several. */
   readonly documentIndex: number;
@@ -45,25 +48,25 @@ export interface ManifestEntry {
   readonly warnings?: readonly YamlError[];
 }
 
-type Place = Pick<ManifestEntry, 'documentIndex' | 'prefix'>;
+type EntryLocation = Pick<ManifestEntry, 'documentIndex' | 'prefix'>;
 
 /**
  * Parses an object, or the items of a List.
- * @param ambiguous with paths from the root of `value`
+ * @param ambiguous the scalars that kubectl reads differently, such as `yes`, with paths from the root of `value`
  */
 export function parseEntries(
   value: unknown,
   ambiguous: readonly AmbiguousScalar[],
-  place: Place,
+  location: EntryLocation,
 ): readonly ManifestEntry[] {
   const items = readListItems(value);
-  if (items === undefined) return [parseEntry(value, ambiguous, place)];
+  if (items === undefined) return [parseEntry(value, ambiguous, location)];
   const byItem = Map.groupBy(ambiguous, ({ path }) => (path[0] === 'items' ? path[1] : undefined));
   return items.flatMap((item, index) =>
     parseEntries(
       item,
       (byItem.get(index) ?? []).map((scalar) => ({ ...scalar, path: scalar.path.slice(2) })),
-      { ...place, prefix: [...place.prefix, 'items', index] },
+      { ...location, prefix: [...location.prefix, 'items', index] },
     ),
   );
 }
@@ -71,22 +74,22 @@ export function parseEntries(
 function parseEntry(
   value: unknown,
   ambiguousScalars: readonly AmbiguousScalar[],
-  place: Place,
+  location: EntryLocation,
 ): ManifestEntry {
   const foreign = readForeignObject(value);
-  if (foreign !== undefined) return { ...place, foreign, problems: noProblems };
+  if (foreign !== undefined) return { ...location, foreign, problems: noProblems };
   if (isConfiguration(value)) {
     const { result } = parseAsKubectl(value, ambiguousScalars, parseDirectorConfiguration);
     return result.ok
-      ? { ...place, configuration: result.value, problems: noProblems }
-      : { ...place, configuration: 'rejected', ...limitProblems(result.problems) };
+      ? { ...location, configuration: result.value, problems: noProblems }
+      : { ...location, configuration: 'rejected', ...limitProblems(result.problems) };
   }
   const { result: parsed, ambiguous } = parseAsKubectl(value, ambiguousScalars, parseBounded);
   const result = rejectInternalKinds(parsed);
   if (result.ok) {
     const ref = objectRefOf(result.resource);
     const entry = {
-      ...place,
+      ...location,
       ref,
       key: formatObjectRef(ref),
       resource: result.resource,
@@ -96,7 +99,7 @@ function parseEntry(
   }
   const ref = result.object;
   return {
-    ...place,
+    ...location,
     ref,
     key: ref === undefined || isNameUncertain(value, result.problems) ? undefined : formatObjectRef(ref),
     rejected: readStandInRef(value) === undefined ? undefined : value,
@@ -126,19 +129,21 @@ function findLongList(value: unknown): FieldPath | undefined {
 
 const noProblems: readonly FieldProblem[] = [];
 
-function limitProblems(all: readonly FieldProblem[]): Pick<ManifestEntry, 'problems' | 'moreProblems'> {
-  // A misspelt field is not also missing.
+function limitProblems(
+  allProblems: readonly FieldProblem[],
+): Pick<ManifestEntry, 'problems' | 'moreProblems'> {
+  // A required field is not reported as missing if an unknown field beside it looks like its misspelling.
   const parentOf = ({ path }: FieldProblem): string => formatFieldPath(path.slice(0, -1));
   const nameOf = ({ path }: FieldProblem): string => String(path.at(-1));
   const unknownFields = Map.groupBy(
-    all.filter(({ reason }) => reason === 'UnknownField'),
+    allProblems.filter(({ reason }) => reason === 'UnknownField'),
     parentOf,
   );
   const isMisspelt = (missing: FieldProblem): boolean =>
     unknownFields
       .get(parentOf(missing))
       ?.some((other) => nearestWord(nameOf(other), [nameOf(missing)]) !== undefined) === true;
-  const problems = all.filter((problem) => problem.reason !== 'MissingField' || !isMisspelt(problem));
+  const problems = allProblems.filter((problem) => problem.reason !== 'MissingField' || !isMisspelt(problem));
   const listed = problems.slice(0, maxListed.perFile);
   return { problems: listed, moreProblems: problems.length - listed.length };
 }

@@ -3,7 +3,7 @@ import { maxFileDocuments, maxUnreadable } from './limits.ts';
 import {
   isUnreadable,
   parseManifestDocument,
-  type KnownDocuments,
+  type YamlParseCache,
   type ManifestDocument,
 } from './manifest-document.ts';
 import type { DocumentText } from './position.ts';
@@ -26,6 +26,7 @@ export interface ManifestFile {
   readonly failure: { readonly message: string; readonly line: number; readonly column: number } | undefined;
 }
 
+/** A parsed document, with its position in its file. */
 export interface LocatedDocument extends Omit<DocumentText, 'text'> {
   readonly document: ManifestDocument;
 }
@@ -39,21 +40,25 @@ export interface FileSize {
 /** A file that is split but not parsed, so that the limits of all files together can be checked first. */
 export interface LoadedFile extends FileSize {
   readonly path: string;
-  parse(known?: KnownDocuments): ManifestFile;
+  /** @param parseCache documents that an earlier process has parsed and saved, which need no YAML parsing */
+  parse(parseCache?: YamlParseCache): ManifestFile;
 }
 
 /**
  * File timestamps can be as coarse as a second, so a second edit within that time leaves the same signature (inode,
  * size and timestamps). A signature is therefore trusted only if the file was older than this when it was read.
  */
-const signatureStepMs = 2000;
+const timestampResolutionMs = 2000;
 
-/** A comment in a legacy encoding is harmless. A value in one gets a warning when it is parsed. */
+/**
+ * Decodes as kubectl does, which replaces bytes that are not UTF-8. A comment in a legacy encoding is harmless, and a
+ * value in one gets a warning when it is parsed.
+ */
 const kubectlDecoding = { replacesInvalidBytes: true };
 
 /**
- * Reads a file again, or keeps the known content if its signature proves that nothing has changed. Unchanged
- * documents stay the same objects.
+ * Reads a file again, or keeps the content of `previous` if the file's signature (inode, size and timestamps) proves
+ * that nothing has changed. Unchanged documents stay the same objects.
  */
 export function loadManifestFile(
   scanned: ScannedFile,
@@ -82,29 +87,29 @@ function asLoaded(file: ManifestFile): LoadedFile {
 
 function load(
   path: string,
-  read: FileText,
+  fileText: FileText,
   previous: ManifestFile | undefined,
   readAtMs: number | undefined,
 ): LoadedFile {
-  const head = { path, scanned: read.ok ? read.file : undefined, readAtMs };
+  const fileFields = { path, scanned: fileText.ok ? fileText.file : undefined, readAtMs };
   const reject = (message: string, { line, column } = { line: 1, column: 1 }) =>
-    asLoaded({ ...head, documents: noDocuments, keys: noKeys, failure: { message, line, column } });
-  if (!read.ok) return reject(read.message, read);
+    asLoaded({ ...fileFields, documents: noDocuments, keys: noKeys, failure: { message, line, column } });
+  if (!fileText.ok) return reject(fileText.message, fileText);
   // Many editors empty a file before they write it. An empty file must not remove its services.
-  if (read.text.trim() === '')
+  if (fileText.text.trim() === '')
     return reject(
       path === nameOfInput('-') ? 'is empty' : 'the file is empty; delete it to remove its objects',
     );
-  const pieces = splitDocuments(read.text);
+  const pieces = splitDocuments(fileText.text);
   if (pieces === undefined)
     return reject(
       `holds more than ${formatNumber(maxFileDocuments)} documents; divide it into several files`,
     );
   return {
     path,
-    characters: read.text.length,
+    characters: fileText.text.length,
     documentCount: pieces.length,
-    parse: (known) => ({ ...head, ...parsePieces(pieces, previous, known) }),
+    parse: (parseCache) => ({ ...fileFields, ...parsePieces(pieces, previous, parseCache) }),
   };
 }
 
@@ -114,16 +119,16 @@ const noKeys: ManifestFile['keys'] = new Set();
 function parsePieces(
   pieces: readonly DocumentText[],
   previous: ManifestFile | undefined,
-  savedDocuments: KnownDocuments | undefined,
+  parseCache: YamlParseCache | undefined,
 ): Pick<ManifestFile, 'documents' | 'keys' | 'failure'> {
-  const before = previous?.documents ?? [];
+  const previousDocuments = previous?.documents ?? [];
   const isSame = ({ text, firstLine, firstColumn }: DocumentText, index: number) => {
-    const old = before[index];
+    const old = previousDocuments[index];
     return old?.document.text === text && old.firstLine === firstLine && old.firstColumn === firstColumn;
   };
-  if (previous !== undefined && pieces.length === before.length && pieces.every(isSame))
-    return { documents: before, keys: previous.keys, failure: undefined };
-  const previousByText = new Map(before.map(({ document }) => [document.text, document]));
+  if (previous !== undefined && pieces.length === previousDocuments.length && pieces.every(isSame))
+    return { documents: previousDocuments, keys: previous.keys, failure: undefined };
+  const previousByText = new Map(previousDocuments.map(({ document }) => [document.text, document]));
   const documents: LocatedDocument[] = [];
   const unreadable = { documents: 0, characters: 0 };
   let failure: ManifestFile['failure'];
@@ -140,7 +145,7 @@ function parsePieces(
     // A lookup hashes the whole text even in an empty map, so it is skipped then.
     const document =
       (previousByText.size === 0 ? undefined : previousByText.get(text)) ??
-      parseManifestDocument(detach(text), savedDocuments);
+      parseManifestDocument(detach(text), parseCache);
     documents.push({ document, firstLine, firstColumn });
     if (!isUnreadable(document)) continue;
     unreadable.documents++;
@@ -155,7 +160,7 @@ function isUnchanged(scanned: ScannedFile, previous: ManifestFile): boolean {
     previous.scanned !== undefined &&
     previous.readAtMs !== undefined &&
     previous.scanned.signature === scanned.signature &&
-    previous.readAtMs - scanned.mtimeMs > signatureStepMs
+    previous.readAtMs - scanned.mtimeMs > timestampResolutionMs
   );
 }
 

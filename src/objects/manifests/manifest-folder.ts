@@ -12,7 +12,7 @@ import {
   type Clock,
 } from '#base';
 import { maxFiles, maxTotalBytes, maxTotalDocuments } from './limits.ts';
-import type { KnownDocuments } from './manifest-document.ts';
+import type { YamlParseCache } from './manifest-document.ts';
 import {
   sizeOf,
   loadManifestFile,
@@ -66,32 +66,36 @@ export interface ManifestFolder {
  * Opens a folder of manifests for repeated reading.
  * @param clock its wall time is compared with the times of files. Without one, all files are read every time, and
  * partly saved files are not recognised. That is right for a single reading, and wrong for a director.
- * @param loadKnownDocuments called at the first reading. Documents that it returns are not parsed as YAML again
+ * @param loadParseCache called at the first read. It returns the documents that an earlier process has parsed and
+ * saved, which are not parsed as YAML again.
  */
 export function openManifestFolder(
   folder: string,
   clock?: Clock,
-  loadKnownDocuments?: () => KnownDocuments,
+  loadParseCache?: () => YamlParseCache,
 ): ManifestFolder {
-  const memory = new FolderMemory(clock, loadKnownDocuments);
+  const reader = new CachingFolderReader(clock, loadParseCache);
   let watch: FolderWatch | undefined;
-  let changed: FolderChanges = 'all';
+  let pendingChanges: FolderChanges = 'all';
   const readChanges = (changes: FolderChanges): ManifestReading => {
     // After a failed reading all files must be read again.
-    changed = 'all';
-    const reading = changes === 'all' ? memory.read(folder) : memory.readFiles(folder, changes);
+    pendingChanges = 'all';
+    const reading = changes === 'all' ? reader.read(folder) : reader.readFiles(folder, changes);
     // Files that may be partly saved are read again with the next change, and after a while in any case.
-    changed = new Set(memory.changingPaths);
-    if (changed.size > 0) watch?.notifyIn(quietMs + 10);
+    pendingChanges = new Set(reader.changingPaths);
+    if (pendingChanges.size > 0) watch?.notifyIn(quietMs + 10);
     return reading;
   };
   return {
     read: () => readChanges('all'),
-    readChanged: () => readChanges(watch === undefined ? 'all' : changed),
+    readChanged: () => readChanges(watch === undefined ? 'all' : pendingChanges),
     watch(onChange) {
       watch?.close();
-      const remember = (more: FolderChanges): void => {
-        changed = changed === 'all' || more === 'all' ? 'all' : new Set([...changed, ...more]);
+      const remember = (newChanges: FolderChanges): void => {
+        pendingChanges =
+          pendingChanges === 'all' || newChanges === 'all'
+            ? 'all'
+            : new Set([...pendingChanges, ...newChanges]);
         onChange();
       };
       watch = watchFolder(folder, remember, clock);
@@ -103,10 +107,10 @@ export function openManifestFolder(
   };
 }
 
-/** The state that is cached between reads. */
-class FolderMemory {
+/** Reads a folder, and caches the parsed files between reads. */
+class CachingFolderReader {
   readonly #clock: Clock | undefined;
-  #loadKnownDocuments: (() => KnownDocuments) | undefined;
+  #loadParseCache: (() => YamlParseCache) | undefined;
   #files: ReadonlyMap<string, ManifestFile> = new Map();
   /**
    * The object keys of each file when it last was not changing, by path. The entry of a removed file stays for
@@ -115,13 +119,16 @@ class FolderMemory {
   readonly #stableKeys = new Map<string, ReadonlySet<string>>();
   #vanishedAtMs = new Map<string, number>();
   #changingPaths: readonly string[] = [];
-  /** The linked files of the last scan. Undefined if that scan had problems, which forces a full scan. */
-  #sharedPaths: Set<string> | undefined;
+  /**
+   * The files of the last scan that are symbolic or hard links. Undefined if that scan had problems, which forces a
+   * full scan.
+   */
+  #linkedPaths: Set<string> | undefined;
   #last: { readonly input: ReadingInput; readonly reading: ManifestReading } | undefined;
 
-  constructor(clock: Clock | undefined, loadKnownDocuments?: () => KnownDocuments) {
+  constructor(clock: Clock | undefined, loadParseCache?: () => YamlParseCache) {
     this.#clock = clock;
-    this.#loadKnownDocuments = loadKnownDocuments;
+    this.#loadParseCache = loadParseCache;
   }
 
   get changingPaths(): readonly string[] {
@@ -130,15 +137,15 @@ class FolderMemory {
 
   read(folder: string): ManifestReading {
     const nowMs = this.#clock?.wallMs();
-    this.#sharedPaths = undefined;
+    this.#linkedPaths = undefined;
     const scan = scanOrReject(folder);
-    const known = this.#loadKnownDocuments?.();
-    this.#loadKnownDocuments = undefined;
+    const parseCache = this.#loadParseCache?.();
+    this.#loadParseCache = undefined;
     const loaders = scan.files.map((file) => () => loadManifestFile(file, this.#files.get(file.path), nowMs));
-    const files = loadWithinLimits(loaders).map((file) => file.parse(known));
-    if (scan.problems.length === 0) this.#sharedPaths = new Set(scan.sharedPaths);
+    const files = loadWithinLimits(loaders).map((file) => file.parse(parseCache));
+    if (scan.problems.length === 0) this.#linkedPaths = new Set(scan.linkedPaths);
     this.#files = byPath(files);
-    return this.#accept(folder, {
+    return this.#buildReading(folder, {
       files,
       reread: files,
       unreadable: scan.problems,
@@ -152,54 +159,59 @@ class FolderMemory {
    * changed under another name. Anything other than a plain file triggers a full scan.
    */
   readFiles(folder: string, paths: ReadonlySet<string>): ManifestReading {
-    const shared = this.#sharedPaths;
-    if (shared === undefined || this.#last === undefined) return this.read(folder);
+    const linkedPaths = this.#linkedPaths;
+    if (linkedPaths === undefined || this.#last === undefined) return this.read(folder);
     const nowMs = this.#clock?.wallMs();
-    const before = this.#files;
-    const found = new Map<string, ScannedFile>();
-    const gone = new Set<string>();
-    for (const path of new Set([...paths, ...shared])) {
+    const previousFiles = this.#files;
+    const scannedFiles = new Map<string, ScannedFile>();
+    const removedPaths = new Set<string>();
+    for (const path of new Set([...paths, ...linkedPaths])) {
       if (!isManifestPath(path)) continue;
       const file = scanFile(path);
       if (file === 'unclear') return this.read(folder);
-      if (file !== 'gone') found.set(path, file);
-      else if (before.has(path)) gone.add(path);
-      if (file !== 'gone' && file.isShared) shared.add(path);
-      else shared.delete(path);
+      if (file !== 'gone') scannedFiles.set(path, file);
+      else if (previousFiles.has(path)) removedPaths.add(path);
+      if (file !== 'gone' && file.isLinked) linkedPaths.add(path);
+      else linkedPaths.delete(path);
     }
-    const replaced = [...found.keys(), ...gone].flatMap((path) => before.get(path) ?? []);
-    const count = before.size - replaced.length + found.size;
-    if (count === 0 || count > maxFiles) return this.read(folder);
-    const loaders = [...found.values()].map(
-      (file) => () => loadManifestFile(file, before.get(file.path), nowMs),
+    const replaced = [...scannedFiles.keys(), ...removedPaths].flatMap(
+      (path) => previousFiles.get(path) ?? [],
     );
-    const reread = loadWithinLimits(loaders, sizeWithout(before, replaced)).map((file) => file.parse());
-    const { files: last, skipped } = this.#last.input;
-    const files = last.slice();
+    const count = previousFiles.size - replaced.length + scannedFiles.size;
+    if (count === 0 || count > maxFiles) return this.read(folder);
+    const loaders = [...scannedFiles.values()].map(
+      (file) => () => loadManifestFile(file, previousFiles.get(file.path), nowMs),
+    );
+    const reread = loadWithinLimits(loaders, sizeWithout(previousFiles, replaced)).map((file) =>
+      file.parse(),
+    );
+    const { files: lastFiles, skipped } = this.#last.input;
+    const files = lastFiles.slice();
     // The list keeps the order of a scan, by code point.
-    for (const path of gone) files.splice(findInsertIndex(files, path), 1);
+    for (const path of removedPaths) files.splice(findInsertIndex(files, path), 1);
     for (const file of reread)
-      files.splice(findInsertIndex(files, file.path), before.has(file.path) ? 1 : 0, file);
-    const hasSamePaths = gone.size === 0 && count === before.size;
-    this.#files = hasSamePaths ? withEdits(before, byPath(reread)) : byPath(files);
-    return this.#accept(folder, { files, reread, unreadable: [], skipped, nowMs });
+      files.splice(findInsertIndex(files, file.path), previousFiles.has(file.path) ? 1 : 0, file);
+    const hasSamePaths = removedPaths.size === 0 && count === previousFiles.size;
+    this.#files = hasSamePaths ? withEdits(previousFiles, byPath(reread)) : byPath(files);
+    return this.#buildReading(folder, { files, reread, unreadable: [], skipped, nowMs });
   }
 
-  #accept(
+  #buildReading(
     folder: string,
-    found: Pick<ReadingInput, 'files' | 'unreadable' | 'skipped'> & {
+    scanResult: Pick<ReadingInput, 'files' | 'unreadable' | 'skipped'> & {
       readonly reread: readonly ManifestFile[];
       readonly nowMs: number | undefined;
     },
   ): ManifestReading {
-    const { files, reread, unreadable, skipped, nowMs } = found;
+    const { files, reread, unreadable, skipped, nowMs } = scanResult;
     const changingPaths = nowMs === undefined ? [] : this.#findChanging(reread, nowMs);
     const input = { files, unreadable, skipped, changingPaths };
     const last = this.#last;
     const reading =
       last !== undefined && isSameInput(last.input, input) ? last.reading : combineFiles(input, last);
     this.#last = { input, reading };
-    if (reading.objects.size === 0 && reading.isComplete) throw noObjects(folder, files.length, skipped);
+    if (reading.objects.size === 0 && reading.isComplete)
+      throw createNoObjectsError(folder, files.length, skipped);
     return reading;
   }
 
@@ -211,10 +223,10 @@ class FolderMemory {
     const changing: string[] = [];
     const vanishedAtMs = new Map<string, number>();
     for (const { path, keys, scanned } of files) {
-      const before = this.#stableKeys.get(path);
-      if (before === keys) continue;
+      const stableKeys = this.#stableKeys.get(path);
+      if (stableKeys === keys) continue;
       const isFresh = scanned === undefined || Math.abs(nowMs - scanned.mtimeMs) < quietMs;
-      if (isFresh && before !== undefined && !isSubset(before, keys)) changing.push(path);
+      if (isFresh && stableKeys !== undefined && !isSubset(stableKeys, keys)) changing.push(path);
       else this.#stableKeys.set(path, keys);
     }
     for (const path of this.#stableKeys.size === this.#files.size ? [] : this.#stableKeys.keys()) {
@@ -235,7 +247,7 @@ class FolderMemory {
 
 /** Reads a folder once. @throws LvsError LVS_MANIFEST_FOLDER as `ManifestFolder.read`. */
 export function readManifestFolder(folder: string): ManifestReading {
-  return new FolderMemory(undefined).read(folder);
+  return new CachingFolderReader(undefined).read(folder);
 }
 
 /**
@@ -250,7 +262,8 @@ export function readManifestPaths(paths: readonly string[]): ManifestReading {
   );
   const folders = [...scans.values()].filter((scan) => scan !== undefined);
   const unreadable = folders.flatMap(({ problems }) => problems);
-  // A director serves the part that it has found, but checking a part would take long and prove nothing.
+  // A folder has exceeded the limits of a scan. A director serves the files that it has found, but checking only those
+  // would take long and prove nothing.
   if (folders.some(({ isTruncated }) => isTruncated))
     return combineFiles({ files: [], unreadable, skipped: [], changingPaths: [] });
   const loaders = new Map<string, () => LoadedFile>();
@@ -340,18 +353,19 @@ function scanOrReject(folder: string): FolderScan {
       subject: folder,
     });
   }
-  if (scan.files.length === 0 && scan.problems.length === 0) throw noObjects(folder, 0, scan.skipped);
+  if (scan.files.length === 0 && scan.problems.length === 0)
+    throw createNoObjectsError(folder, 0, scan.skipped);
   return scan;
 }
 
-function noObjects(folder: string, fileCount: number, skipped: FolderScan['skipped']): LvsError {
-  const found =
+function createNoObjectsError(folder: string, fileCount: number, skipped: FolderScan['skipped']): LvsError {
+  const contents =
     fileCount === 0
       ? 'no *.yaml, *.yml or *.json file'
       : `no object in its ${formatCount(fileCount, 'file')}`;
   const likelyManifest = skipped.find(({ severity }) => severity === 'warning');
   const cause = likelyManifest === undefined ? '' : ` ${likelyManifest.path} ${likelyManifest.message}.`;
-  return new LvsError('LVS_MANIFEST_FOLDER', `The manifest folder ${folder} holds ${found}.${cause}`, {
+  return new LvsError('LVS_MANIFEST_FOLDER', `The manifest folder ${folder} holds ${contents}.${cause}`, {
     subject: folder,
     hint: 'An empty folder does not remove anything. To remove what a director set up, run lvs-operator cleanup.',
   });

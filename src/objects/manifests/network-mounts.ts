@@ -20,9 +20,9 @@ export class NetworkMounts {
   /** @param mountInfo the content of /proc/self/mountinfo; see proc(5) */
   constructor(mountInfo: string) {
     const mounts = mountInfo.split('\n').flatMap((line): [string, NetworkMount][] => {
-      const [before = '', after = ''] = line.split(' - ');
-      const path = before.split(' ')[4]?.replaceAll(/\\(\d{3})/g, unescape);
-      const type = after.split(' ')[0] ?? '';
+      const [mountFields = '', fileSystemFields = ''] = line.split(' - ');
+      const path = mountFields.split(' ')[4]?.replaceAll(/\\(\d{3})/g, unescape);
+      const type = fileSystemFields.split(' ')[0] ?? '';
       return path !== undefined && networkTypes.test(type) ? [[path, { path, type }]] : [];
     });
     this.#mounts = new Map(mounts);

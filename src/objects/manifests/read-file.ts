@@ -64,12 +64,15 @@ function readToEnd(
 ): FileText {
   const expected = Math.min(Number(stats.size), maxFileBytes);
   const bytes = readWithinLimit(fd, expected, stats.isFile() ? readSync : readWaiting);
-  if (bytes === undefined) return reject(tooLarge);
+  if (bytes === undefined) return reject(tooLargeMessage);
   const decoded = decodeText(bytes, options);
   return decoded.ok ? { ...decoded, file: describeFile(path, stats) } : decoded;
 }
 
-/** The program that shares a pipe or terminal with us may have made it non-blocking. */
+/**
+ * Reads, and retries after EAGAIN, because the program that shares a pipe or terminal with us may have made it
+ * non-blocking.
+ */
 function readWaiting(fd: number, buffer: Uint8Array): number {
   for (;;) {
     try {
@@ -81,12 +84,12 @@ function readWaiting(fd: number, buffer: Uint8Array): number {
   }
 }
 
-const tooLarge = `larger than ${maxFileBytes / 1024 / 1024} MiB; divide it into several files`;
+const tooLargeMessage = `larger than ${maxFileBytes / 1024 / 1024} MiB; divide it into several files`;
 
 function problemOf(stats: BigIntStats): string | undefined {
   if (stats.isDirectory()) return 'is a folder, not a file';
   if (!stats.isFile()) return 'not a regular file';
-  return stats.size > maxFileBytes ? tooLarge : undefined;
+  return stats.size > maxFileBytes ? tooLargeMessage : undefined;
 }
 
 /** @returns undefined if the file exceeds `maxFileBytes` */

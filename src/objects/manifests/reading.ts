@@ -17,7 +17,7 @@ import {
   objectKey,
   withEdits,
 } from '#base';
-import { ProblemList, WrittenObject, type ManifestReport } from './findings.ts';
+import { ProblemList, WrittenObject, type ManifestReport } from './problem-list.ts';
 import type { ManifestFile, LocatedDocument } from './manifest-file.ts';
 import type { SourcePosition } from './position.ts';
 import type { SkippedFile } from './scan-folder.ts';
@@ -31,10 +31,14 @@ export interface ManifestObject {
   locate(path: FieldPath): SourcePosition;
 }
 
-/** A rejected route or BackendTLSPolicy, as it was written. See `withStandIns`. */
+/**
+ * A rejected route, Ingress or BackendTLSPolicy, as it was written. `withStandIns` makes a stand-in from it: a
+ * generated object that makes its requests fail.
+ */
 export interface RejectedObject {
   readonly file: string;
   readonly value: unknown;
+  /** Whether it is rejected because another object has the same name. */
   readonly isDuplicate: boolean;
 }
 
@@ -124,7 +128,7 @@ export function groupResources(
   };
 }
 
-/** The fields of `GroupedResources` that `regroupResources` can update in place. */
+/** The fields of `GroupedResources` that `regroupResources` can update without grouping everything again. */
 const listOfKind: Partial<Record<Resource['kind'], 'virtualServices' | 'realServers'>> = {
   VirtualService: 'virtualServices',
   RealServer: 'realServers',
@@ -188,31 +192,31 @@ function replaceFiles(
   last: { readonly input: ReadingInput; readonly reading: ManifestReading },
 ): ManifestReading | undefined {
   const { files, unreadable, changingPaths } = input;
-  const { reading, input: before } = last;
+  const { reading, input: lastInput } = last;
   if (!reading.isComplete || reading.problems.length > 0) return undefined;
-  if (unreadable.length > 0 || changingPaths.length > 0 || !isEqualJson(input.skipped, before.skipped))
+  if (unreadable.length > 0 || changingPaths.length > 0 || !isEqualJson(input.skipped, lastInput.skipped))
     return undefined;
-  const { removed, added } = compareFiles(before.files, files);
+  const { removed, added } = compareFiles(lastInput.files, files);
   if (![...removed, ...added].every(({ failure, documents }) => !failure && documents.every(isFullyValid)))
     return undefined;
-  const written = added.flatMap(({ path, documents }) =>
-    documents.flatMap((placed) =>
-      placed.document.entries.map((entry) => new WrittenObject(path, placed, entry)),
+  const writtenObjects = added.flatMap(({ path, documents }) =>
+    documents.flatMap((located) =>
+      located.document.entries.map((entry) => new WrittenObject(path, located, entry)),
     ),
   );
   const edits = new Map<string, ManifestObject>();
-  for (const writtenObject of written) {
-    const object = describeObject(writtenObject);
+  for (const writtenObject of writtenObjects) {
+    const object = toManifestObject(writtenObject);
     if (writtenObject.entry.key !== undefined && object !== undefined)
       edits.set(writtenObject.entry.key, object);
   }
-  if (edits.size < written.length) return undefined;
+  if (edits.size < writtenObjects.length) return undefined;
   const isInPlace =
-    files.length === before.files.length &&
+    files.length === lastInput.files.length &&
     added.every((file, index) => file.path === removed[index]?.path && holdsSameNames(file, removed[index]));
   if (isInPlace) return { ...reading, objects: withEdits(reading.objects, edits) };
-  // Whether an object of another program is an error depends on whether its target is among our objects. So new or
-  // removed names need the full path if there may be such objects.
+  // An object for another program is an error if it is a policy that targets one of our objects. So if there may be
+  // such objects, a new or removed name needs `combineAll`.
   const { notices, omitted } = reading;
   if (omitted.warning + omitted.note > 0 || notices.some(({ reason }) => reason === 'ForeignKind'))
     return undefined;
@@ -283,31 +287,41 @@ function isFullyValid({ document }: LocatedDocument): boolean {
 function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput): ManifestReading {
   const findings = new ProblemList();
   for (const { path, message } of unreadable) findings.addFailure(path, { message, line: 1, column: 1 });
-  const { named, unnamed, others, incomplete } = classifyObjects(files, findings);
+  const {
+    named: objectsByKey,
+    unnamed: objectsWithoutKey,
+    others: nonResources,
+    incomplete: incompleteFiles,
+  } = classifyObjects(files, findings);
   const objects = new Map<string, ManifestObject>();
   const brokenObjects = new Map<string, ObjectRef>();
-  const rejected = unnamed.flatMap((object) => describeRejected(object, false));
-  for (const [key, copies] of named) {
-    const [first, ...more] = copies;
+  const rejected = objectsWithoutKey.flatMap((object) => toRejectedObjects(object, false));
+  for (const [key, copies] of objectsByKey) {
+    const [first, ...duplicates] = copies;
     const ref = first?.entry.ref;
     if (first === undefined || ref === undefined) continue;
-    const object = more.length === 0 ? describeObject(first) : undefined;
+    const object = duplicates.length === 0 ? toManifestObject(first) : undefined;
     if (object !== undefined) objects.set(key, object);
     else {
       brokenObjects.set(key, ref);
       append(
         rejected,
-        copies.flatMap((copy) => describeRejected(copy, more.length > 0)),
+        copies.flatMap((copy) => toRejectedObjects(copy, duplicates.length > 0)),
       );
-      for (const copy of more) findings.addDuplicate(first, copy);
+      for (const copy of duplicates) findings.addDuplicate(first, copy);
     }
   }
   // An object whose name may be a typo counts as broken only if no other object has that name.
-  for (const { ref } of unnamed.map(({ entry }) => entry))
-    if (ref !== undefined && !named.has(formatObjectRef(ref))) brokenObjects.set(formatObjectRef(ref), ref);
-  for (const other of others) findings.addNonResource(other, (key) => named.has(key));
+  for (const { ref } of objectsWithoutKey.map(({ entry }) => entry))
+    if (ref !== undefined && !objectsByKey.has(formatObjectRef(ref)))
+      brokenObjects.set(formatObjectRef(ref), ref);
+  for (const other of nonResources) findings.addNonResource(other, (key) => objectsByKey.has(key));
   for (const file of skipped) findings.addSkippedFile(file);
-  const incompletePaths = new Set([...changingPaths, ...unreadable.map(({ path }) => path), ...incomplete]);
+  const incompletePaths = new Set([
+    ...changingPaths,
+    ...unreadable.map(({ path }) => path),
+    ...incompleteFiles,
+  ]);
   return {
     ...findings.finish(),
     files: files.map(({ path }) => path),
@@ -342,22 +356,23 @@ function classifyObjects(files: readonly ManifestFile[], findings: ProblemList) 
       findings.addFailure(path, failure);
       incomplete.add(path);
     }
-    for (const placed of documents) {
-      findings.addDocument(path, placed);
-      if (placed.document.yamlProblems.length > 0) incomplete.add(path);
-      for (const entry of placed.document.entries) classify(new WrittenObject(path, placed, entry));
+    for (const located of documents) {
+      findings.addDocument(path, located);
+      if (located.document.yamlProblems.length > 0) incomplete.add(path);
+      for (const entry of located.document.entries) classify(new WrittenObject(path, located, entry));
     }
   }
   return { named, unnamed, others, incomplete };
 }
 
-function describeObject(written: WrittenObject): ManifestObject | undefined {
+function toManifestObject(written: WrittenObject): ManifestObject | undefined {
   const { ref, resource } = written.entry;
   if (ref === undefined || resource === undefined) return undefined;
   return { ref, resource, file: written.file, locate: (path) => written.locate(path) };
 }
 
-function describeRejected({ file, entry }: WrittenObject, isDuplicate: boolean): readonly RejectedObject[] {
+/** Returns the object as a list of one if its kind gets a stand-in, and otherwise an empty list. */
+function toRejectedObjects({ file, entry }: WrittenObject, isDuplicate: boolean): readonly RejectedObject[] {
   const value = entry.rejected ?? entry.resource;
   return readStandInRef(value) === undefined ? [] : [{ file, value, isDuplicate }];
 }

@@ -6,16 +6,17 @@ import type { ManifestObject } from './reading.ts';
 const maxNamedObjects = 10;
 
 /**
- * Parses the objects of a last-good file, keyed by `formatObjectRef`. If an object occurs twice, the later entry wins.
- * Invalid objects are skipped with a warning.
+ * Parses the objects that an earlier process has saved as the last good versions, keyed by `formatObjectRef`. If an
+ * object occurs twice, the later entry wins. Invalid objects are skipped with a warning. With `renamesUnreadable`, a
+ * copy of such a file is kept for inspection.
  */
 export function readSavedObjects(
   path: string,
   entries: readonly { readonly file: string; readonly resource: unknown }[],
-  { logger, renamesUnreadable: keepAside }: LoadOptions,
+  { logger, renamesUnreadable }: LoadOptions,
 ): ReadonlyMap<string, ManifestObject> {
   const objects = new Map<string, ManifestObject>();
-  const invalid: string[] = [];
+  const invalidObjects: string[] = [];
   for (const { file, resource: saved } of entries) {
     // A later release may have added fields, and a saved slice has `metadata.controller`, which the parser derives.
     const parsed = parseResource(saved, { unknownFields: 'ignore' });
@@ -30,13 +31,16 @@ export function readSavedObjects(
       });
     } else {
       const name = parsed.object === undefined ? 'an object without a name' : formatObjectRef(parsed.object);
-      invalid.push(`${name} (${formatFieldPath(parsed.problems[0]?.path ?? [])})`);
+      invalidObjects.push(`${name} (${formatFieldPath(parsed.problems[0]?.path ?? [])})`);
     }
   }
-  if (invalid.length > 0) {
-    const names = [...invalid.slice(0, maxNamedObjects), ...(invalid.length > maxNamedObjects ? ['…'] : [])];
+  if (invalidObjects.length > 0) {
+    const names = [
+      ...invalidObjects.slice(0, maxNamedObjects),
+      ...(invalidObjects.length > maxNamedObjects ? ['…'] : []),
+    ];
     const problem = `${path} has invalid objects: ${names.join(', ')}. Only the other objects are used.`;
-    warnUnusable(logger, keepAside ? `${problem} ${copyAside(path)}` : problem);
+    warnUnusable(logger, renamesUnreadable ? `${problem} ${copyAside(path)}` : problem);
   }
   return objects;
 }

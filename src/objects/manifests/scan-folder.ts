@@ -41,8 +41,8 @@ export interface FolderScan {
   readonly skipped: readonly SkippedFile[];
   /** Whether the scan stopped at a limit. */
   readonly isTruncated: boolean;
-  /** Files with several names (hard links). Their content may change without an event for this name. */
-  readonly sharedPaths: readonly string[];
+  /** Files with several names (symbolic or hard links). Their content may change without an event for this name. */
+  readonly linkedPaths: readonly string[];
   /** Whether other hosts can change the files, which causes no event here. */
   readonly isOnNetwork: boolean;
   /** Whether there is a symbolic link in the folder or in its path. Its target may change without an event here. */
@@ -84,7 +84,7 @@ export function* scanFolderInParts(
     folders: [],
     problems: [],
     skipped: [],
-    sharedPaths: [],
+    linkedPaths: [],
     hasLinks,
     entryCount: 0,
     assertLocalPath,
@@ -124,14 +124,14 @@ export function isManifestPath(path: string): boolean {
  * Reads the attributes of one file of a scanned folder.
  * @returns `gone`, or `unclear` when only a scan of the folder can find out
  */
-export function scanFile(path: string): (ScannedFile & { readonly isShared: boolean }) | 'gone' | 'unclear' {
+export function scanFile(path: string): (ScannedFile & { readonly isLinked: boolean }) | 'gone' | 'unclear' {
   try {
     const entry = lstatSync(path, { bigint: true, throwIfNoEntry: false });
     if (entry === undefined) return 'gone';
     if (entry.isSymbolicLink() && NetworkMounts.ofThisHost().find(path) !== undefined) return 'unclear';
     const stats = entry.isSymbolicLink() ? statSync(path, { bigint: true }) : entry;
     if (!stats.isFile()) return 'unclear';
-    return { ...describeFile(path, stats), isShared: entry.isSymbolicLink() || stats.nlink > 1n };
+    return { ...describeFile(path, stats), isLinked: entry.isSymbolicLink() || stats.nlink > 1n };
   } catch {
     return 'unclear';
   }
@@ -142,7 +142,7 @@ interface PartialScan {
   readonly folders: ScannedFolder[];
   readonly problems: FileError[];
   readonly skipped: SkippedFile[];
-  readonly sharedPaths: string[];
+  readonly linkedPaths: string[];
   hasLinks: boolean;
   entryCount: number;
   /** @throws if the path leads into a network file system */
@@ -160,7 +160,7 @@ function* enterFolder(
   { path: folder, depth, isLinked }: FolderToEnter,
   visited: Set<string>,
   scan: PartialScan,
-  found: { readonly plain: FolderToEnter[]; readonly linked: FolderToEnter[] },
+  queues: { readonly plain: FolderToEnter[]; readonly linked: FolderToEnter[] },
 ): Generator<void> {
   const { dev, ino } = statSync(folder, { bigint: true });
   const identity = `${dev}:${ino}`;
@@ -185,10 +185,10 @@ function* enterFolder(
       if (stats.isDirectory()) {
         if (depth >= maxFolderDepth) throw new Error(`more than ${maxFolderDepth} folders deep`);
         const next = { path, depth: depth + 1, isLinked: isLinked || entry.isSymbolicLink() };
-        found[next.isLinked ? 'linked' : 'plain'].push(next);
+        queues[next.isLinked ? 'linked' : 'plain'].push(next);
       } else if (isManifest) {
         addFile(path, stats, scan);
-        if (entry.isSymbolicLink() || stats.nlink > 1n) scan.sharedPaths.push(path);
+        if (entry.isSymbolicLink() || stats.nlink > 1n) scan.linkedPaths.push(path);
       } else scan.skipped.push(describeSkipped(path, name));
     } catch (error) {
       // The file was removed since the folder was listed.
@@ -214,11 +214,11 @@ function describeSkipped(path: string, name: string): SkippedFile {
   const looksLikeManifest = (isHidden ? /^\.[^_#].*\.(ya?ml|json)$/ : /\.(ya?ml|json)(\.txt|[ .]+)?$/i).test(
     name,
   );
-  const why = isHidden ? 'its name begins with a dot' : 'its name does not end in .yaml, .yml or .json';
+  const reason = isHidden ? 'its name begins with a dot' : 'its name does not end in .yaml, .yml or .json';
   return {
     path,
     severity: looksLikeManifest ? 'warning' : 'note',
-    message: `is skipped: ${why}${looksLikeManifest ? '; rename it to have it read' : ''}`,
+    message: `is skipped: ${reason}${looksLikeManifest ? '; rename it to have it read' : ''}`,
   };
 }
 
@@ -252,8 +252,8 @@ export function errorCode(error: unknown): string | undefined {
 
 /** Describes a file error for users, without system call names or stack traces. */
 export function describeFileError(error: unknown): string {
-  const known = fileErrors.get(errorCode(error) ?? '');
-  if (known !== undefined) return known;
+  const description = fileErrors.get(errorCode(error) ?? '');
+  if (description !== undefined) return description;
   return error instanceof Error ? error.message : String(error);
 }
 

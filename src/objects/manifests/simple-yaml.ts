@@ -1,11 +1,12 @@
 /**
  * A fast parser for the YAML that nearly all manifests are written in: block mappings and lists, brackets on one line,
- * scalars on one line, comments, and JSON. The library builds two trees with positions, and takes many times as long.
+ * scalars on one line, comments, and JSON. The library `yaml` builds two trees with positions, and takes many times as
+ * long.
  *
- * It reports no mistakes. It gives up on anything that is wrong, deserves a warning or is merely unusual, and the library
- * then parses the text. So it may accept only text for which the library returns the same value.
+ * This parser reports no mistakes. It gives up on anything that is wrong, deserves a warning or is merely unusual, and
+ * the library then parses the text. So it may accept only text for which the library returns the same value.
  *
- * With the library alone, parsing takes half of the time of `validate`.
+ * With the library alone, parsing takes half of the time of the command `validate`.
  */
 
 const maxDepth = 32;
@@ -38,10 +39,10 @@ export function parseSimpleYaml(text: string): Record<string, unknown> | undefin
 
 class SimpleParser {
   readonly #text: string;
-  #at = 0;
+  #offset = 0;
   /** The column of the next entry of a block, or -1 at the end of the text. */
   #indent = 0;
-  #mayBreakInBrackets = false;
+  #allowsMultilineBrackets = false;
 
   constructor(text: string) {
     this.#text = text;
@@ -53,7 +54,7 @@ class SimpleParser {
     let value: Record<string, unknown>;
     if (this.#next === '{') {
       // Only at the root is the indentation of the following lines free.
-      this.#mayBreakInBrackets = this.#indent === 0;
+      this.#allowsMultilineBrackets = this.#indent === 0;
       value = this.#bracedMapping(0);
       this.#endLine();
     } else value = this.#blockMapping(0);
@@ -62,16 +63,16 @@ class SimpleParser {
   }
 
   get #next(): string {
-    return this.#text.charAt(this.#at);
+    return this.#text.charAt(this.#offset);
   }
 
   get #isAtDash(): boolean {
-    return this.#text.startsWith('- ', this.#at);
+    return this.#text.startsWith('- ', this.#offset);
   }
 
   get #isAtLineEnd(): boolean {
     const next = this.#next;
-    return next === '\n' || next === '' || (next === '#' && this.#text[this.#at - 1] === ' ');
+    return next === '\n' || next === '' || (next === '#' && this.#text[this.#offset - 1] === ' ');
   }
 
   #blockMapping(depth: number): Record<string, unknown> {
@@ -100,11 +101,11 @@ class SimpleParser {
     const indent = this.#indent;
     const list: unknown[] = [];
     do {
-      const dash = this.#at++;
+      const dash = this.#offset++;
       this.#skipSpaces();
-      const start = this.#at;
+      const start = this.#offset;
       const isMapping = this.#key() !== undefined;
-      this.#at = start;
+      this.#offset = start;
       this.#indent = indent + start - dash;
       list.push(isMapping ? this.#blockMapping(depth + 1) : this.#restOfLine(depth + 1));
     } while (this.#indent === indent && this.#isAtDash);
@@ -131,7 +132,7 @@ class SimpleParser {
 
   #bracedMapping(depth: number): Record<string, unknown> {
     const mapping: Record<string, unknown> = {};
-    for (let hasEntry = this.#open('}'); hasEntry; hasEntry = this.#continue('}')) {
+    for (let hasEntry = this.#startEntry('}'); hasEntry; hasEntry = this.#endEntry('}')) {
       const key = this.#key(true);
       if (key === undefined || Object.hasOwn(mapping, key)) throw notSimpleError;
       this.#skipSpaces();
@@ -142,26 +143,26 @@ class SimpleParser {
 
   #bracketedList(depth: number): unknown[] {
     const list: unknown[] = [];
-    for (let hasEntry = this.#open(']'); hasEntry; hasEntry = this.#continue(']'))
+    for (let hasEntry = this.#startEntry(']'); hasEntry; hasEntry = this.#endEntry(']'))
       list.push(this.#value(plainInBrackets, depth + 1));
     return list;
   }
 
   /** Passes an opening bracket or a comma. @returns whether an entry follows, and not the closing bracket */
-  #open(closing: string): boolean {
-    this.#at++;
+  #startEntry(closing: string): boolean {
+    this.#offset++;
     this.#skipInBrackets();
     if (this.#next !== closing) return true;
-    this.#at++;
+    this.#offset++;
     return false;
   }
 
   /** Passes what follows an entry. @returns whether another entry follows */
-  #continue(closing: string): boolean {
+  #endEntry(closing: string): boolean {
     this.#skipInBrackets();
-    if (this.#next === ',') return this.#open(closing);
+    if (this.#next === ',') return this.#startEntry(closing);
     if (this.#next !== closing) throw notSimpleError;
-    this.#at++;
+    this.#offset++;
     return false;
   }
 
@@ -169,7 +170,7 @@ class SimpleParser {
   #key(isInBrackets = false): string | undefined {
     const isQuoted = this.#next === '"' || this.#next === "'";
     const source = this.#take(isQuoted ? quoted : plainKey);
-    if (source === undefined || this.#text[this.#at++] !== ':') return undefined;
+    if (source === undefined || this.#text[this.#offset++] !== ':') return undefined;
     if (this.#next !== ' ' && !this.#isAtLineEnd && !(isQuoted && isInBrackets)) return undefined;
     const key = isQuoted ? source.slice(1, -1) : source;
     if (key.length > maxKeyLength || (isQuoted ? key === '__proto__' : specialWord.test(key)))
@@ -187,33 +188,33 @@ class SimpleParser {
   /** Moves from the beginning of a line to the next character that is neither a space nor in a comment. */
   #findContent(): void {
     for (;;) {
-      const start = this.#at;
+      const start = this.#offset;
       this.#skipSpaces();
       const next = this.#next;
-      this.#indent = next === '' ? -1 : this.#at - start;
+      this.#indent = next === '' ? -1 : this.#offset - start;
       if (next !== '\n' && next !== '#') return;
       this.#skipLine();
     }
   }
 
   #skipLine(): void {
-    this.#at = this.#text.indexOf('\n', this.#at) + 1 || this.#text.length;
+    this.#offset = this.#text.indexOf('\n', this.#offset) + 1 || this.#text.length;
   }
 
   #skipSpaces(): void {
-    while (this.#next === ' ') this.#at++;
+    while (this.#next === ' ') this.#offset++;
   }
 
   #skipInBrackets(): void {
-    while (this.#next === ' ' || (this.#mayBreakInBrackets && this.#next === '\n')) this.#at++;
+    while (this.#next === ' ' || (this.#allowsMultilineBrackets && this.#next === '\n')) this.#offset++;
   }
 
   #take(sticky: RegExp): string | undefined {
-    const start = this.#at;
+    const start = this.#offset;
     sticky.lastIndex = start;
     if (!sticky.test(this.#text)) return undefined;
-    this.#at = sticky.lastIndex;
-    return this.#text.slice(start, this.#at);
+    this.#offset = sticky.lastIndex;
+    return this.#text.slice(start, this.#offset);
   }
 }
 

@@ -57,10 +57,10 @@ function* splitJsonStream(piece: Piece): Generator<Piece> {
   let start = 0;
   for (let open = isJson(text) ? text.indexOf('{') : -1; open >= 0;) {
     const end = endOfJson(text, open);
-    const gap = matchAt(/\s*(?:null\s+)*(?=\{)/y, text, end);
-    if (gap === undefined) break;
+    const separator = matchAt(/\s*(?:null\s+)*(?=\{)/y, text, end);
+    if (separator === undefined) break;
     yield { text: text.slice(start, end), offset: offset + start };
-    start = open = end + gap.length;
+    start = open = end + separator.length;
   }
   yield { text: text.slice(start), offset: offset + start };
 }
@@ -83,10 +83,10 @@ function endOfJson(text: string, start: number): number {
   return text.length;
 }
 
-/** The items of a List. `frame` is the text that remains without them. */
+/** The items of a List, and the text that remains without them. */
 interface Items {
   readonly items: readonly Piece[];
-  readonly frame: string;
+  readonly textWithoutItems: string;
 }
 
 function splitList(piece: Piece): readonly Piece[] {
@@ -94,26 +94,29 @@ function splitList(piece: Piece): readonly Piece[] {
   if (text.length < minSplitListLength) return [piece];
   const found = isJson(text) ? findJsonItems(text) : findBlockItems(text);
   if (found === undefined) return [piece];
-  if (found.items.length > maxFileDocuments || isEmptyList(found.frame))
+  if (found.items.length > maxFileDocuments || isEmptyList(found.textWithoutItems))
     return found.items.map((item) => ({ text: item.text, offset: offset + item.offset }));
   // A List that is cut off is invalid. The text before its items is enough to report that, and parsing all items at
   // once could exhaust memory.
-  return text.length > maxObjectCharacters && isCutOff(text, found.frame)
-    ? [{ text: found.frame, offset }]
+  return text.length > maxObjectCharacters && isCutOff(text, found.textWithoutItems)
+    ? [{ text: found.textWithoutItems, offset }]
     : [piece];
 }
 
-/** Whether the text ends among the items. kubectl prints the kind and the closing brackets after them. */
-function isCutOff(text: string, frame: string): boolean {
-  if (!text.startsWith(frame)) return false;
-  const [document] = parseYaml(frame);
+/**
+ * Whether a List is cut off, so that its text ends among the items. kubectl prints the kind and the closing brackets
+ * after them.
+ */
+function isCutOff(text: string, textWithoutItems: string): boolean {
+  if (!text.startsWith(textWithoutItems)) return false;
+  const [document] = parseYaml(textWithoutItems);
   return (
     document?.problem !== undefined || (isRecord(document?.value) && document.value['kind'] === undefined)
   );
 }
 
-function isEmptyList(frame: string): boolean {
-  const [document, ...others] = parseYaml(frame);
+function isEmptyList(textWithoutItems: string): boolean {
+  const [document, ...others] = parseYaml(textWithoutItems);
   if (others.length > 0 || document?.problem !== undefined || !isRecord(document?.value)) return false;
   const { kind, items } = document.value;
   return kind === 'List' && items !== undefined && [items ?? []].flat().length === 0;
@@ -127,14 +130,17 @@ function findJsonItems(text: string): Items | undefined {
   for (let start = first; ;) {
     const end = endOfJson(text, start);
     items.push({ text: text.slice(start, end), offset: start });
-    const gap = matchAt(/\s*,\s*(?=\{)/y, text, end);
-    if (gap === undefined || items.length > maxFileDocuments)
-      return { items, frame: text.slice(0, first) + text.slice(end) };
-    start = end + gap.length;
+    const separator = matchAt(/\s*,\s*(?=\{)/y, text, end);
+    if (separator === undefined || items.length > maxFileDocuments)
+      return { items, textWithoutItems: text.slice(0, first) + text.slice(end) };
+    start = end + separator.length;
   }
 }
 
-/** Whatever belongs to an item is indented more than its dash. Only an alias could connect two items. */
+/**
+ * Finds the items of a List in block style. Whatever belongs to an item is indented more than its dash. Only a YAML
+ * alias could connect two items, so a text with anchors and aliases is not split.
+ */
 function findBlockItems(text: string): Items | undefined {
   const key = /^items: *(?:#.*)?$/m.exec(text);
   if (key === null || (/[\s[,]&[\w-]+\s/.test(text) && /[\s[,]\*[\w-]/.test(text))) return undefined;
@@ -156,7 +162,9 @@ function findBlockItems(text: string): Items | undefined {
     start = index + 1;
   }
   cut(end);
-  return items.length === 0 ? undefined : { items, frame: `${text.slice(0, first)}\n${text.slice(end)}` };
+  return items.length === 0
+    ? undefined
+    : { items, textWithoutItems: `${text.slice(0, first)}\n${text.slice(end)}` };
 }
 
 function matchAt(sticky: RegExp, text: string, offset: number): string | undefined {

@@ -49,6 +49,7 @@ export function watchFolder(
 
 /** The state that a poll compares. */
 interface ScanSummary {
+  /** The signature of each file (inode, size and timestamps), by path. */
   readonly signatures: ReadonlyMap<string, string>;
   /** The folders, and the paths that could not be read, as one text to compare. */
   readonly layout: string;
@@ -63,7 +64,7 @@ class FolderWatcher implements FolderWatch {
   #folders: ReadonlySet<string> = new Set();
   /** Whether the last scan had problems. Paths behind a problem have no watch. */
   #hasProblems = false;
-  #pace = fastPoll;
+  #pollRate = fastPoll;
   #pending: Set<string> | 'all' = new Set();
   #pollTimer: NodeJS.Timeout;
   #debounceTimer: NodeJS.Timeout | undefined;
@@ -79,7 +80,7 @@ class FolderWatcher implements FolderWatch {
     this.#onChange = onChange;
     this.#clock = clock;
     this.#lastPoll = this.#scanNow();
-    this.#pollTimer = setTimeout(() => this.#compare(), minPollMs);
+    this.#pollTimer = setTimeout(() => this.#poll(), minPollMs);
   }
 
   notifyIn(delayMs: number): void {
@@ -144,25 +145,25 @@ class FolderWatcher implements FolderWatch {
     return [...this.#watchers].map(([path, { identity }]) => `${path}\0${identity}`).join('\n');
   }
 
-  #compare(): void {
+  #poll(): void {
     const scan = (this.#scan ??= { parts: scanFolderInParts(this.#folder), tookMs: 0 });
     const startMs = this.#clock.monotonicMs();
     const summary = this.#scanFurther(scan.parts);
     scan.tookMs += this.#clock.monotonicMs() - startMs;
     if (summary === undefined) {
-      this.#pollTimer = setTimeout(() => this.#compare(), pollPauseMs);
+      this.#pollTimer = setTimeout(() => this.#poll(), pollPauseMs);
       return;
     }
     const before = this.#lastPoll;
     this.#scan = undefined;
     this.#lastPoll = summary;
     this.#pollTimer = setTimeout(
-      () => this.#compare(),
-      Math.min(this.#pace.maxIntervalMs, Math.max(minPollMs, scan.tookMs / this.#pace.cpuShare)),
+      () => this.#poll(),
+      Math.min(this.#pollRate.maxIntervalMs, Math.max(minPollMs, scan.tookMs / this.#pollRate.cpuShare)),
     );
     if (summary.layout !== before.layout) this.#notify('all');
     else {
-      const changed = differences(before.signatures, summary.signatures);
+      const changed = listChangedFiles(before.signatures, summary.signatures);
       if (changed.size > 0) this.#notify(changed);
     }
   }
@@ -184,20 +185,20 @@ class FolderWatcher implements FolderWatch {
     try {
       const part = parts.next();
       if (part.done !== true) return undefined;
-      const { files, folders, problems, sharedPaths, isOnNetwork, hasLinks } = part.value;
+      const { files, folders, problems, linkedPaths, isOnNetwork, hasLinks } = part.value;
       this.#watchOnly(folders);
       this.#hasProblems = problems.length > 0;
       const isWatched = folders.every(({ path }) => this.#watchers.has(path));
-      const changesElsewhere = isOnNetwork || hasLinks || sharedPaths.length > 0;
-      const hasEvents = isWatched && !this.#hasProblems && !changesElsewhere;
-      this.#pace = hasEvents ? slowPoll : fastPoll;
+      const mayChangeSilently = isOnNetwork || hasLinks || linkedPaths.length > 0;
+      const hasEvents = isWatched && !this.#hasProblems && !mayChangeSilently;
+      this.#pollRate = hasEvents ? slowPoll : fastPoll;
       return {
         signatures: new Map(files.map(({ path, signature }) => [path, signature])),
         layout: JSON.stringify([folders, problems]),
       };
     } catch (error) {
       this.#watchOnly([]);
-      this.#pace = fastPoll;
+      this.#pollRate = fastPoll;
       return { signatures: new Map(), layout: `unreadable: ${String(error)}` };
     }
   }
@@ -247,7 +248,7 @@ class FolderWatcher implements FolderWatch {
 const parentKey = '';
 
 /** Files that were added, removed or changed. */
-function differences(
+function listChangedFiles(
   before: ScanSummary['signatures'],
   after: ScanSummary['signatures'],
 ): ReadonlySet<string> {

@@ -7,7 +7,7 @@ export interface YamlError {
   /** UTF-16 offset into the text. */
   readonly offset: number;
   readonly message: string;
-  /** Set on a warning if the text is not valid YAML. */
+  /** Set on a warning if the text is not valid YAML although kubectl accepts it, as with a duplicate key. */
   readonly isMistake?: boolean;
 }
 
@@ -71,7 +71,10 @@ class Converter {
     if (isAlias(node)) return this.#expand(node, node.source);
     if (!isScalar(node) && !isMap(node) && !isSeq(node)) return null;
     if (this.#path.length > maxNesting) throw new YamlFailure(offsetOf(node), nestingMessage);
-    if (this.#aliases.length > 0) this.#spend(isScalar(node) ? 1 + ((node.source?.length ?? 0) >> 5) : 1);
+    // Expanded aliases have a budget of values, which bounds the "billion laughs" attack. Each 32 characters of a
+    // scalar count as one more value.
+    if (this.#aliases.length > 0)
+      this.#countAliasValues(isScalar(node) ? 1 + ((node.source?.length ?? 0) >> 5) : 1);
     else if (node.anchor !== undefined) this.#anchors.set(node.anchor, node);
     if (isScalar(node)) return this.#convertScalar(node);
     return isMap(node)
@@ -99,7 +102,7 @@ class Converter {
     return value;
   }
 
-  #spend(values: number): void {
+  #countAliasValues(values: number): void {
     this.#aliasValuesLeft -= values;
     if (this.#aliasValuesLeft < 0)
       throw new YamlFailure(this.#aliases[0] ?? 0, 'its aliases expand too far; write the values out');
@@ -121,15 +124,15 @@ class Converter {
 
   #convertMap({ items }: YAMLMap): unknown {
     const fields = new Map<string, unknown>();
-    const written = new Set<string>();
+    const explicitKeys = new Set<string>();
     for (const { key, value } of items) {
       if (isScalar(key) && key.source === '<<' && key.type === 'PLAIN') {
-        this.#merge(fields, written, key, value);
+        this.#merge(fields, explicitKeys, key, value);
         continue;
       }
       const name = this.#convertKey(key);
-      if (written.has(name)) this.#reportDuplicate(key, name);
-      written.add(name);
+      if (explicitKeys.has(name)) this.#reportDuplicate(key, name);
+      explicitKeys.add(name);
       fields.set(name, this.#convertAt(name, value));
     }
     return Object.fromEntries(fields);
@@ -145,12 +148,12 @@ class Converter {
     throw new YamlFailure(offsetOf(key), 'a key must be text; if {{ … }} is a template, render it first');
   }
 
-  #merge(fields: Map<string, unknown>, written: ReadonlySet<string>, key: Node, value: unknown): void {
+  #merge(fields: Map<string, unknown>, explicitKeys: ReadonlySet<string>, key: Node, value: unknown): void {
     for (const source of [this.convert(value)].flat()) {
       if (!isRecord(source)) throw new YamlFailure(offsetOf(key), '<< needs a mapping or a list of mappings');
       for (const [name, merged] of Object.entries(source)) {
         if (!fields.has(name)) fields.set(name, merged);
-        else if (written.has(name) && !isEqualJson(merged, fields.get(name)))
+        else if (explicitKeys.has(name) && !isEqualJson(merged, fields.get(name)))
           this.#warn(
             key,
             `kubectl lets << replace the key ${name} above it, which stays here; write << first`,

@@ -45,7 +45,7 @@ export function parseAnyYaml(text: string): readonly YamlDocument[] {
   try {
     return composeDocuments(text).map((document) => readDocument(document, text));
   } catch (error) {
-    return [unreadable(describeFailure(error))];
+    return [unreadableDocument(describeFailure(error))];
   }
 }
 
@@ -69,18 +69,18 @@ export function locateInYaml(text: string, documentIndex: number, path: FieldPat
 }
 
 /** Weakly caches the last composed text, so that locating thousands of mistakes in it composes it only once. */
-let composed: { readonly text: string; readonly documents: WeakRef<readonly Document[]> } | undefined;
+let lastComposed: { readonly text: string; readonly documents: WeakRef<readonly Document[]> } | undefined;
 
 function composeCached(text: string): readonly Document[] {
-  const known = composed?.text === text ? composed.documents.deref() : undefined;
-  if (known !== undefined) return known;
+  const cached = lastComposed?.text === text ? lastComposed.documents.deref() : undefined;
+  if (cached !== undefined) return cached;
   let documents: readonly Document[] = [];
   try {
     documents = composeDocuments(text);
   } catch {
     // The error was reported when the text was parsed.
   }
-  composed = { text, documents: new WeakRef(documents) };
+  lastComposed = { text, documents: new WeakRef(documents) };
   return documents;
 }
 
@@ -127,7 +127,7 @@ function compose(text: string, lexer: Lexer): readonly Document[] {
   // The composer creates an Error for every bad token, and their stack traces would take most of the time.
   Error.stackTraceLimit = 0;
   try {
-    const documents = Array.from(composer.compose(parseGuarded(text, lexer)));
+    const documents = Array.from(composer.compose(parseWithNestingLimit(text, lexer)));
     for (const document of documents)
       document.errors = document.errors.filter(
         ({ message }) => !message.startsWith('Comments must be separated'),
@@ -143,13 +143,13 @@ function compose(text: string, lexer: Lexer): readonly Document[] {
  * the indentation that its lexer expects is overridden.
  */
 function createLenientLexer(): Lexer {
-  let expected = 0;
+  let expectedIndent = 0;
   return Object.defineProperty(new Lexer(), 'indentNext', {
     get(this: { readonly flowLevel: number; readonly buffer: string; readonly pos: number }) {
-      return this.flowLevel > 0 || /["']/.test(this.buffer.charAt(this.pos)) ? 0 : expected;
+      return this.flowLevel > 0 || /["']/.test(this.buffer.charAt(this.pos)) ? 0 : expectedIndent;
     },
     set(indent: number) {
-      expected = indent;
+      expectedIndent = indent;
     },
   });
 }
@@ -160,7 +160,7 @@ function checkSize(text: string): void {
   let total = 0;
   let object = { tokens: 0, offset: 0 };
   let offset = 0;
-  const nesting = new Nesting();
+  const nesting = new NestingCheck();
   for (const lexeme of new Lexer().lex(text)) {
     if (isControlLexeme(lexeme)) continue;
     nesting.check(lexeme, offset);
@@ -187,7 +187,7 @@ function checkSize(text: string): void {
  * Nesting by indentation needs no early check: its text grows with the square of the depth, so the size limits bound
  * it.
  */
-class Nesting {
+class NestingCheck {
   #flowDepth = 0;
   #indicatorsInARow = 0;
 
@@ -200,9 +200,9 @@ class Nesting {
   }
 }
 
-function* parseGuarded(text: string, lexer: Lexer) {
+function* parseWithNestingLimit(text: string, lexer: Lexer) {
   const parser = new Parser();
-  const nesting = new Nesting();
+  const nesting = new NestingCheck();
   let offset = 0;
   for (const lexeme of lexer.lex(text)) {
     nesting.check(lexeme, offset);
@@ -212,7 +212,10 @@ function* parseGuarded(text: string, lexer: Lexer) {
   yield* parser.end();
 }
 
-/** The lexer marks byte order mark, document mode, flow errors and scalars with a character that is not in the text. */
+/**
+ * Whether a lexeme is a marker that the lexer inserts and that is not in the text: for the start of a document, an
+ * error in a flow collection, or a scalar.
+ */
 function isControlLexeme(lexeme: string): boolean {
   return lexeme === '\u0002' || lexeme === '\u0018' || lexeme === '\u001f';
 }
@@ -227,16 +230,16 @@ function readDocument(document: Document, text: string): YamlDocument {
   const problem = error && describeError(error, text);
   try {
     const { value, warnings, ambiguous } = convertDocument(document);
-    const tags = document.warnings
+    const libraryWarnings = document.warnings
       .filter(({ code }) => code !== 'BAD_INDENT')
       .map((warning) => ({ ...describeError(warning, text), isMistake: true }));
-    return { value, warnings: [...tags, ...warnings], ambiguous, problem };
+    return { value, warnings: [...libraryWarnings, ...warnings], ambiguous, problem };
   } catch (failure) {
-    return unreadable(problem ?? describeFailure(failure));
+    return unreadableDocument(problem ?? describeFailure(failure));
   }
 }
 
-function unreadable(problem: YamlError): YamlDocument {
+function unreadableDocument(problem: YamlError): YamlDocument {
   return { value: undefined, warnings: [], ambiguous: [], problem };
 }
 

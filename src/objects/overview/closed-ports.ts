@@ -7,8 +7,9 @@ const certificateReasons: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * The L7 switch keeps a port closed until one of its listeners has a certificate, so directors find no server there.
- * Returns whether a problem says only that. The listeners name the cause, and the other ports are not affected.
+ * Whether a problem of a Gateway only results from a missing certificate. The L7 switch keeps a port closed until one
+ * of its listeners has a certificate, so the health checks of directors fail there. Such a problem can be hidden: the
+ * listeners name the cause, and the other ports are not affected.
  * @param siblings all problems of the same service
  */
 export function isDueToMissingCertificate(

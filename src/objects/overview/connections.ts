@@ -1,13 +1,13 @@
 import type { ObjectRef } from '#api';
 import { LvsError, objectKey, tryParseIpAddress } from '#base';
-import { findService, keyOf } from './objects.ts';
-import type { Gap, Overview } from './overview.ts';
+import { findService, keyOfRef } from './objects.ts';
+import type { MissingData, Overview } from './overview.ts';
 import { ipOf } from './with-stats.ts';
 
 /** An entry of the connection table of IPVS. */
 export interface Connection {
   readonly director: string;
-  /** With its port. A sticky entry has only an address or a network. */
+  /** The client's address and port. A persistence entry has only an address or a network. */
   readonly client: string;
   /** What the client has connected to, such as `TCP 192.0.2.10:80`. */
   readonly destination: string;
@@ -25,12 +25,12 @@ export interface Connection {
 
 export interface ConnectionList {
   readonly schemaVersion: 1;
-  /** Sticky entries first, then established connections. */
+  /** Persistence entries come first, then established connections. */
   readonly connections: readonly Connection[];
-  /** Includes the entries beyond the limit. */
+  /** The number of entries that match the search, including those beyond the limit. */
   readonly matched: number;
   /** What could not be searched. Empty if the result is complete. */
-  readonly gaps: readonly Gap[];
+  readonly gaps: readonly MissingData[];
 }
 
 interface Search {
@@ -60,19 +60,24 @@ export const searchLimits = {
   seconds: { defaultValue: 3, max: 120 },
 } as const;
 
-/** @throws LvsError LVS_CONFIG_INVALID for a name that the overview lacks */
+/**
+ * Resolves the names of services and pods in a filter by looking them up in the overview.
+ * @throws LvsError LVS_CONFIG_INVALID for a name that the overview lacks
+ */
 export function resolveFilter(
   { service, server, ...search }: ConnectionFilter,
   overview: Overview,
 ): ConnectionQuery {
   const notFoundError = (subject: string, hint: string): LvsError =>
     new LvsError('LVS_CONFIG_INVALID', `There is no ${subject}.`, { hint });
-  const found =
+  const serviceOverview =
     service &&
     (findService(overview, service) ?? findService(overview, { ...service, kind: 'VirtualService' }));
-  if (service !== undefined && found === undefined)
-    throw notFoundError(keyOf(service), '"lvs-operator status" lists the services.');
-  const virtualServices = found?.virtualServices.map((name) => objectKey({ ...found.object, name }));
+  if (service !== undefined && serviceOverview === undefined)
+    throw notFoundError(keyOfRef(service), '"lvs-operator status" lists the services.');
+  const virtualServices = serviceOverview?.virtualServices.map((name) =>
+    objectKey({ ...serviceOverview.object, name }),
+  );
   if (server === undefined) return { ...search, virtualServices };
   const isAddress = server.includes(':') || tryParseIpAddress(server) !== undefined;
   const servers = isAddress
@@ -83,9 +88,12 @@ export function resolveFilter(
   return { ...search, virtualServices, servers: [...new Set(servers)] };
 }
 
-/** Joins the responses of directors, and names the pods. */
+/**
+ * Joins the responses of directors, and adds the names of pods. For a director that could not be searched, `lists` has
+ * the reason instead.
+ */
 export function joinConnections(
-  lists: readonly (ConnectionList | Gap)[],
+  lists: readonly (ConnectionList | MissingData)[],
   overview: Overview,
 ): ConnectionList {
   const responses = lists.filter((list) => 'connections' in list);
@@ -102,7 +110,7 @@ export function joinConnections(
         podName: pods.get(`${connection.virtualService} ${ipOf({ address: connection.server })}`),
       })),
     matched: responses.reduce((sum, { matched }) => sum + matched, 0),
-    // A missing permission is the same gap for all directors.
+    // A missing permission gives the same message for all directors, so it is listed once.
     gaps: [...new Map(gaps.map((gap) => [gap.message, gap])).values()],
   };
 }

@@ -1,10 +1,10 @@
 import type { ServiceOverview } from './overview.ts';
 
 /**
- * Says what has shown that a service serves clients. Returns undefined if it is not ready, or no director has reported
- * that.
+ * Says how directors know that a service serves clients: from real traffic, or from a probe through the VIP. Returns
+ * undefined if the service is not ready, or no director reports how it knows.
  */
-export function describeProof({
+export function describeServingProof({
   state,
   directors,
 }: Pick<ServiceOverview, 'state' | 'directors'>): string | undefined {

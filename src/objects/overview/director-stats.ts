@@ -22,7 +22,10 @@ export interface DirectorStats {
 
 /** The request for `DirectorStats`. */
 export interface StatsQuery {
-  /** As in `OverviewQuery`. With `Statuses`, only the VirtualServices in `focus` are listed. */
+  /**
+   * How much to report. With `Statuses`, only the VirtualServices in `focus` are listed. `Services` lists all with
+   * their live figures, and `RealServers` adds their real servers.
+   */
   readonly detail: 'Statuses' | 'Services' | 'RealServers';
   /** `namespace/name` of the VirtualServices that get their real servers whatever `detail` is. */
   readonly focus: readonly string[];
@@ -42,9 +45,9 @@ export function parseDirectorStats(line: string): DirectorStats | undefined {
   } catch {
     return undefined;
   }
-  const isKnown =
+  const hasKnownFormat =
     value?.schemaVersion === 1 &&
     typeof value.director?.name === 'string' &&
     [value.problems, value.pools, value.events, value.services].every((list) => Array.isArray(list));
-  return isKnown ? (value as DirectorStats) : undefined;
+  return hasKnownFormat ? (value as DirectorStats) : undefined;
 }

@@ -1,5 +1,5 @@
 import { lookUpReason } from '#base';
-import { keyOf } from './objects.ts';
+import { keyOfRef } from './objects.ts';
 import type { Overview, ReportedProblem } from './overview.ts';
 
 /**
@@ -8,7 +8,7 @@ import type { Overview, ReportedProblem } from './overview.ts';
  */
 export function finishOverview(overview: Overview): Overview {
   const equalProblems = Map.groupBy(overview.problems, ({ object, service, location, reason, message }) =>
-    [keyOf(object), keyOf(service), location, reason, message].join('\n'),
+    [keyOfRef(object), keyOfRef(service), location, reason, message].join('\n'),
   );
   return {
     ...overview,

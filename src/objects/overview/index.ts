@@ -16,7 +16,7 @@ export type {
   BackendPod,
   DirectorOverview,
   ExplainedState,
-  Gap,
+  MissingData,
   ListenerOverview,
   ListenerSetOverview,
   Overview,
@@ -47,7 +47,7 @@ export {
 } from './responses.ts';
 export { compareStates, sumRealServers, sumTraffic, type SummedRealServer } from './sums.ts';
 export { formatRank } from './describe-director.ts';
-export { describeForwarding, describeProof } from './describe-service.ts';
+export { describeForwarding, describeServingProof } from './describe-service.ts';
 export { ipOf, withStats } from './with-stats.ts';
 export {
   joinConnections,

@@ -2,13 +2,16 @@ import type { ObjectRef } from '#api';
 import { objectKey } from '#base';
 import type { Overview, ServiceOverview } from './overview.ts';
 
-/** Equals `formatObjectRef`. Importing that would load zod. */
-export function keyOf(ref: ObjectRef | undefined): string {
+/**
+ * Returns a key such as `VirtualService default/web`, as `formatObjectRef` does. Importing that function would load
+ * zod.
+ */
+export function keyOfRef(ref: ObjectRef | undefined): string {
   if (ref === undefined) return '';
   return `${ref.kind} ${objectKey(ref)}`;
 }
 
-/** An Ingress is shown like a route. */
+/** Whether the overview shows objects of this kind as routes, which includes Ingresses. */
 export function isRouteKind(kind = ''): boolean {
   return kind.endsWith('Route') || kind === 'Ingress';
 }
@@ -30,8 +33,8 @@ export function findService(
   { services }: Pick<Overview, 'services'>,
   ref: ObjectRef,
 ): ServiceOverview | undefined {
-  const key = keyOf(ref);
+  const key = keyOfRef(ref);
   const ownsVirtualService = ({ object, virtualServices }: ServiceOverview): boolean =>
     ref.kind === 'VirtualService' && object.namespace === ref.namespace && virtualServices.includes(ref.name);
-  return services.find(({ object }) => keyOf(object) === key) ?? services.find(ownsVirtualService);
+  return services.find(({ object }) => keyOfRef(object) === key) ?? services.find(ownsVirtualService);
 }

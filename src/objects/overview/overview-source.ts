@@ -17,13 +17,13 @@ export interface OverviewQuery {
   readonly focus?: ObjectRef | undefined;
 }
 
-/** A host or a cluster. Whatever cannot be read becomes a `Gap`. */
+/** Reads the overview of a host or a cluster. Whatever cannot be read is listed in `gaps` of the overview. */
 export interface OverviewSource {
   /** @throws LvsError when nothing at all can be read */
   read(query: OverviewQuery): Promise<Overview>;
   /**
    * Yields an overview at once, and then about every `intervalMs`, until the signal aborts or the caller leaves the
-   * loop. A slow caller gets only the newest. After the first overview, a failure is a `Gap`.
+   * loop. A slow caller gets only the newest. After the first overview, a failure is only reported in `gaps`.
    * @throws LvsError as `read` does, before the first overview
    */
   follow(

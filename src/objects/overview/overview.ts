@@ -2,7 +2,7 @@
  * The overview of a host or a cluster. `-o json` prints it, so it is a public format: within a `schemaVersion`, fields
  * are only added. Times are RFC 3339. An absent field is unknown or does not apply.
  */
-import type { BgpSessionStatus, Condition, ObjectRef, RequestDescription } from '#api';
+import type { BgpSessionStatus, Condition, ObjectRef, SpecSummary } from '#api';
 import type { Problem, Reason } from '#base';
 
 export interface Overview {
@@ -19,7 +19,8 @@ export interface Overview {
   readonly readAt: string;
   /** Errors come first. */
   readonly problems: readonly ReportedProblem[];
-  readonly gaps: readonly Gap[];
+  /** The parts of the host or cluster that could not be read. */
+  readonly gaps: readonly MissingData[];
   /** On a host, its own director comes first, and then the others of `failover.directors`. */
   readonly directors: readonly DirectorOverview[];
   readonly pools: readonly PoolOverview[];
@@ -57,8 +58,8 @@ export interface ReportedProblem extends Problem {
   readonly since?: string | undefined;
 }
 
-/** Something that the overview lacks. */
-export interface Gap {
+/** A part of the host or cluster that could not be read, and that the overview therefore lacks. */
+export interface MissingData {
   /** What is missing, such as `live figures` or `AddressPools`. */
   readonly subject: string;
   readonly director?: string | undefined;
@@ -121,7 +122,8 @@ export interface ServiceOverview extends ExplainedState {
   readonly virtualServices: readonly string[];
   /** `FILE:LINE` */
   readonly location?: string | undefined;
-  readonly requested?: RequestDescription | undefined;
+  /** The addresses and ports that its spec asks for, which may differ from the granted ones below. */
+  readonly requested?: SpecSummary | undefined;
   /** The granted VIPs. */
   readonly addresses: readonly { readonly ip: string; readonly pool?: string | undefined }[];
   /** The granted ports, such as `80/TCP` and `5000-5010/UDP`. */

@@ -1,9 +1,9 @@
 import { pause, type Timers } from '#base';
-import type { Gap, Overview } from './overview.ts';
+import type { MissingData, Overview } from './overview.ts';
 
 /**
- * Implements `OverviewSource.follow` by reading again and again. If a reading fails, it yields the last overview again,
- * with a gap and unknown states.
+ * Implements `OverviewSource.follow` by reading again and again. If a read fails, it yields the last overview again,
+ * with unknown states and with the failure in `gaps`, the list of what could not be read.
  */
 export async function* pollOverview(
   read: () => Promise<Overview>,
@@ -20,18 +20,18 @@ export async function* pollOverview(
       next = last = await read();
     } catch (error) {
       const gap = describeFailure(error, last);
-      const unknown = { state: 'Unknown', reason: gap.reason, message: gap.message } as const;
+      const unknownState = { state: 'Unknown', reason: gap.reason, message: gap.message } as const;
       next = {
         ...last,
         gaps: [gap, ...last.gaps],
-        directors: last.directors.map((director) => ({ ...director, ...unknown })),
-        services: last.services.map((service) => ({ ...service, ...unknown })),
+        directors: last.directors.map((director) => ({ ...director, ...unknownState })),
+        services: last.services.map((service) => ({ ...service, ...unknownState })),
       };
     }
   }
 }
 
-function describeFailure(error: unknown, { readAt }: Overview): Gap {
+function describeFailure(error: unknown, { readAt }: Overview): MissingData {
   const cause = error instanceof Error ? error.message : String(error);
   return { subject: 'everything', reason: 'Unreadable', message: `This is the state of ${readAt}. ${cause}` };
 }

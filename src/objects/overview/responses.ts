@@ -6,14 +6,14 @@ export interface ListenerResponses {
   readonly name: string;
   /** Absent if HAProxy does not respond, or the switch is of an earlier release. */
   readonly responses?: Responses | undefined;
-  /** By the name of the backend. They include its requests from other listeners. */
+  /** The responses of each backend, by its name. They include the backend's responses at other listeners. */
   readonly backendResponses?: Readonly<Record<string, Responses>> | undefined;
 }
 
 function sumResponses(parts: readonly (Responses | undefined)[]): Responses | undefined {
-  const known = parts.filter((part) => part !== undefined);
-  if (known.length === 0) return undefined;
-  return known.reduce((a, b) => ({
+  const knownParts = parts.filter((part) => part !== undefined);
+  if (knownParts.length === 0) return undefined;
+  return knownParts.reduce((a, b) => ({
     total: a.total + b.total,
     serverErrors: a.serverErrors + b.serverErrors,
     seconds: Math.max(a.seconds, b.seconds),
@@ -26,6 +26,7 @@ type SwitchResponses = readonly (readonly ListenerResponses[])[];
 /** The names under which L7 switches count backends, where they differ from those in the routes. */
 type Aliases = ReadonlyMap<string, string>;
 
+/** Adds the HTTP response counts of all L7 switches to a service and to the backends of its routes. */
 export function withResponses(
   service: ServiceOverview,
   switches: SwitchResponses,

@@ -11,13 +11,13 @@ const figures = [
 
 /** Adds up the figures that are known. @returns undefined if none is */
 export function sumTraffic(parts: readonly (Traffic | undefined)[]): Traffic | undefined {
-  const known = parts.filter((part) => part !== undefined);
-  if (known.length <= 1) return known[0];
+  const knownParts = parts.filter((part) => part !== undefined);
+  if (knownParts.length <= 1) return knownParts[0];
   const sum: { -readonly [Name in keyof Traffic]: Traffic[Name] } = {
     activeConnections: 0,
     inactiveConnections: 0,
   };
-  for (const part of known)
+  for (const part of knownParts)
     for (const name of figures) if (part[name] !== undefined) sum[name] = (sum[name] ?? 0) + part[name];
   return sum;
 }
@@ -34,7 +34,7 @@ export function compareStates(a: ExplainedState, b: ExplainedState): number {
  * director with the worst state.
  */
 export interface SummedRealServer extends RealServerOverview {
-  /** Its rows, the worst first. */
+  /** The server as each director reports it, with the worst state first. */
   readonly rows: readonly RealServerOverview[];
 }
 
@@ -42,15 +42,15 @@ export interface SummedRealServer extends RealServerOverview {
 const serverRanks = { Failing: 0, Draining: 1, Idle: 2, Serving: 4 } as const;
 
 function rankServer({ state, health }: RealServerOverview): number {
-  const isSuspect = health?.lastProbe !== undefined && health.lastProbe.result !== 'Passed';
-  return state === 'Serving' && isSuspect ? 3 : serverRanks[state];
+  const hasFailedProbe = health?.lastProbe !== undefined && health.lastProbe.result !== 'Passed';
+  return state === 'Serving' && hasFailedProbe ? 3 : serverRanks[state];
 }
 
-/** Joins the rows of all directors. Failing and draining servers come first. */
-export function sumRealServers(all: readonly RealServerOverview[]): readonly SummedRealServer[] {
+/** Merges the entries that the directors report for the same real server. Failing and draining servers come first. */
+export function sumRealServers(servers: readonly RealServerOverview[]): readonly SummedRealServer[] {
   const byAddress = new Intl.Collator('en', { numeric: true }).compare;
   const groups = Map.groupBy(
-    all.toSorted((a, b) => rankServer(a) - rankServer(b)),
+    servers.toSorted((a, b) => rankServer(a) - rankServer(b)),
     ({ ipvsService, backend, address }) => `${ipvsService ?? backend} ${address}`,
   );
   return [...groups.values()]

@@ -1,6 +1,6 @@
 import { isDueToMissingCertificate } from './closed-ports.ts';
 import type { DirectorStats } from './director-stats.ts';
-import { findService, keyOf } from './objects.ts';
+import { findService, keyOfRef } from './objects.ts';
 import type {
   DirectorOverview,
   ExplainedState,
@@ -16,11 +16,14 @@ import { compareStates, sumTraffic } from './sums.ts';
  * Adds the live figures of directors to an overview that was built from statuses. Whatever belongs to other
  * namespaces is left out.
  */
-export function withStats(statuses: Overview, allStats: readonly DirectorStats[]): Overview {
-  const overview = { ...statuses, services: [...statuses.services, ...listDeleted(statuses, allStats)] };
+export function withStats(statusOverview: Overview, allStats: readonly DirectorStats[]): Overview {
+  const overview = {
+    ...statusOverview,
+    services: [...statusOverview.services, ...listDeleted(statusOverview, allStats)],
+  };
   const owners = new Map(
     overview.services.flatMap(({ object, virtualServices }) =>
-      virtualServices.map((name) => [keyOf({ ...object, kind: 'VirtualService', name }), object] as const),
+      virtualServices.map((name) => [keyOfRef({ ...object, kind: 'VirtualService', name }), object] as const),
     ),
   );
   const { namespace } = overview.source;
@@ -31,33 +34,35 @@ export function withStats(statuses: Overview, allStats: readonly DirectorStats[]
   ): readonly Item[] => {
     const isForeign = namespace !== undefined && (item.object?.namespace ?? namespace) !== namespace;
     if (item.service === undefined) return isForeign ? [] : [item];
-    const service = owners.get(keyOf(item.service));
+    const service = owners.get(keyOfRef(item.service));
     return service === undefined ? [] : [{ ...item, service }];
   };
   const liveServices = Map.groupBy(
     allStats.flatMap(({ services }) => services),
-    ({ object }) => keyOf(owners.get(keyOf(object))),
+    ({ object }) => keyOfRef(owners.get(keyOfRef(object))),
   );
-  const reportedSubjects = new Set(overview.problems.flatMap(subjectsOf));
-  const listeners = new Map(overview.services.map((service) => [keyOf(service.object), service.listeners]));
+  const reportedKeys = new Set(overview.problems.flatMap(problemKeysOf));
+  const listeners = new Map(
+    overview.services.map((service) => [keyOfRef(service.object), service.listeners]),
+  );
   const directorProblems = allStats.flatMap((stats) => stats.problems.flatMap(assignToService));
-  const siblings = Map.groupBy(directorProblems, ({ service }) => keyOf(service));
+  const problemsByService = Map.groupBy(directorProblems, ({ service }) => keyOfRef(service));
   const problems = directorProblems
-    .filter((problem) => !subjectsOf(problem).some((subject) => reportedSubjects.has(subject)))
+    .filter((problem) => !problemKeysOf(problem).some((problemKey) => reportedKeys.has(problemKey)))
     .filter(
       (problem) =>
         !isDueToMissingCertificate(
           problem,
-          siblings.get(keyOf(problem.service)) ?? [],
-          listeners.get(keyOf(problem.service)),
+          problemsByService.get(keyOfRef(problem.service)) ?? [],
+          listeners.get(keyOfRef(problem.service)),
         ),
     );
-  const newProblems = Map.groupBy(problems, ({ service }) => keyOf(service));
+  const newProblems = Map.groupBy(problems, ({ service }) => keyOfRef(service));
   return {
     ...overview,
     directors: joinDirectors(overview.directors, allStats),
     services: overview.services.map((service) => {
-      const key = keyOf(service.object);
+      const key = keyOfRef(service.object);
       return withNewProblems(joinService(service, liveServices.get(key) ?? []), newProblems.get(key) ?? []);
     }),
     problems: [...overview.problems, ...problems],
@@ -80,7 +85,7 @@ function listDeleted(
     );
   return [
     ...new Map(
-      deleted.map((service) => [keyOf(service.object), { ...service, realServers: undefined }]),
+      deleted.map((service) => [keyOfRef(service.object), { ...service, realServers: undefined }]),
     ).values(),
   ];
 }
@@ -91,69 +96,75 @@ function listDeleted(
  * @param newProblems the problems of the service that only directors report
  */
 function withNewProblems(service: ServiceOverview, newProblems: readonly ReportedProblem[]): ServiceOverview {
-  const holders = service.directors.filter(({ addresses = [] }) => addresses.length > 0);
-  const active = holders.length > 0 ? holders : service.directors;
+  const vipHolders = service.directors.filter(({ addresses = [] }) => addresses.length > 0);
+  const activeDirectors = vipHolders.length > 0 ? vipHolders : service.directors;
   const isOutage = ({ reason }: ReportedProblem): boolean =>
-    active.some((director) => director.state === 'NotReady' && director.reason === reason);
+    activeDirectors.some((director) => director.state === 'NotReady' && director.reason === reason);
   const outage = newProblems.find(isOutage);
   const [worst] = outage === undefined ? newProblems : [outage];
   if (worst === undefined) return service;
   const { reason, message } = worst;
-  const explained: ExplainedState = {
+  const newState: ExplainedState = {
     state: outage === undefined ? 'Degraded' : 'NotReady',
     reason,
     message,
   };
-  return compareStates(explained, service) < 0 ? { ...service, ...explained } : service;
+  return compareStates(newState, service) < 0 ? { ...service, ...newState } : service;
 }
 
 /**
  * Returns keys that identify a problem without its message. The controller repeats the problems of directors with other
  * messages, and they must not be listed twice.
  */
-function subjectsOf({ service, object, reason, directors = [] }: ReportedProblem): readonly string[] {
+function problemKeysOf({ service, object, reason, directors = [] }: ReportedProblem): readonly string[] {
   const refs = [service, object].filter((ref) => ref !== undefined);
   return (refs.length > 0 ? refs : directors.map((name) => ({ kind: 'Director', name }))).map(
-    (ref) => `${keyOf(ref)} ${reason}`,
+    (ref) => `${keyOfRef(ref)} ${reason}`,
   );
 }
 
 function joinDirectors(
-  known: readonly DirectorOverview[],
+  statusDirectors: readonly DirectorOverview[],
   allStats: readonly DirectorStats[],
 ): readonly DirectorOverview[] {
-  const directors = new Map(known.map((director) => [director.name, director]));
+  const directors = new Map(statusDirectors.map((director) => [director.name, director]));
   for (const { director } of allStats) {
     // If the controller counts a director as not responding, that state stays, even if the director responds to us.
-    const before = directors.get(director.name);
-    const isResponding = before?.isResponding ?? true;
-    directors.set(director.name, isResponding ? { ...before, ...director } : { ...director, ...before });
+    const statusDirector = directors.get(director.name);
+    const isResponding = statusDirector?.isResponding ?? true;
+    directors.set(
+      director.name,
+      isResponding ? { ...statusDirector, ...director } : { ...director, ...statusDirector },
+    );
   }
   return [...directors.values()];
 }
 
-function joinService(service: ServiceOverview, live: readonly ServiceOverview[]): ServiceOverview {
-  if (live.length === 0) return service;
+function joinService(service: ServiceOverview, liveServices: readonly ServiceOverview[]): ServiceOverview {
+  if (liveServices.length === 0) return service;
   const directors = new Map(service.directors.map((director) => [director.name, director]));
-  const parts = live.flatMap((liveService) => liveService.directors).toSorted(compareStates);
+  const parts = liveServices.flatMap((liveService) => liveService.directors).toSorted(compareStates);
   for (const [name, directorParts] of Map.groupBy(parts, (part) => part.name))
     for (const director of joinParts(directorParts)) directors.set(name, director);
-  const hasRows = live.some(({ realServers }) => realServers !== undefined);
-  const rows = live.flatMap(({ realServers = [] }) => realServers);
-  const detailed = live.filter(({ healthChecks }) => healthChecks !== undefined);
+  const hasRows = liveServices.some(({ realServers }) => realServers !== undefined);
+  const rows = liveServices.flatMap(({ realServers = [] }) => realServers);
+  const servicesWithDetails = liveServices.filter(({ healthChecks }) => healthChecks !== undefined);
   return {
     ...service,
-    ...(detailed.length > 0 && {
-      sourceNAT: detailed.some(({ sourceNAT }) => sourceNAT),
-      healthChecks: [...new Set(detailed.flatMap(({ healthChecks = [] }) => healthChecks))],
+    ...(servicesWithDetails.length > 0 && {
+      sourceNAT: servicesWithDetails.some(({ sourceNAT }) => sourceNAT),
+      healthChecks: [...new Set(servicesWithDetails.flatMap(({ healthChecks = [] }) => healthChecks))],
     }),
     directors: [...directors.values()],
     realServers: hasRows ? joinRows(service.realServers ?? [], rows) : service.realServers,
-    traffic: sumTraffic(live.map(({ traffic }) => traffic)),
+    traffic: sumTraffic(liveServices.map(({ traffic }) => traffic)),
   };
 }
 
-/** @param parts the VirtualServices of one service on one director, the worst first */
+/**
+ * Merges what one director reports for the VirtualServices of one service into a single entry.
+ * @param parts one entry for each VirtualService, the worst state first
+ */
 function joinParts(parts: readonly ServiceOnDirector[]): readonly ServiceOnDirector[] {
   return parts.slice(0, 1).map((worst) => ({
     ...worst,
@@ -162,20 +173,23 @@ function joinParts(parts: readonly ServiceOnDirector[]): readonly ServiceOnDirec
   }));
 }
 
-/** Reasons for which only the controller knows the cause. */
+/** Reasons of a director for a server's state or weight, whose cause only the controller knows. */
 const vagueReasons: ReadonlySet<string> = new Set(['Drained', 'Removed', 'FromLoad']);
 
-/** Live rows replace those from statuses, and take from them what directors do not know. */
+/**
+ * Merges two lists of real servers. The live rows from directors replace those from statuses, and take from them what
+ * directors do not know, such as pod names.
+ */
 function joinRows(
-  known: readonly RealServerOverview[],
-  live: readonly RealServerOverview[],
+  statusRows: readonly RealServerOverview[],
+  liveRows: readonly RealServerOverview[],
 ): readonly RealServerOverview[] {
   const endpoints = new Map(
-    known.filter(({ director }) => director === undefined).map((row) => [ipOf(row), row]),
+    statusRows.filter(({ director }) => director === undefined).map((row) => [ipOf(row), row]),
   );
-  const liveIps = new Set(live.map(ipOf));
-  const liveDirectors = new Set(live.map(({ director }) => director));
-  const completed = live.map((row) => {
+  const liveIps = new Set(liveRows.map(ipOf));
+  const liveDirectors = new Set(liveRows.map(({ director }) => director));
+  const completedRows = liveRows.map((row) => {
     const endpoint = endpoints.get(ipOf(row));
     if (endpoint === undefined) return row;
     const { podName, nodeName, isSwitch, state, reason, message } = endpoint;
@@ -189,10 +203,10 @@ function joinRows(
       ...(hasBetterReason && { reason, message }),
     };
   });
-  const others = known.filter((row) =>
+  const statusOnlyRows = statusRows.filter((row) =>
     row.director === undefined ? !liveIps.has(ipOf(row)) : !liveDirectors.has(row.director),
   );
-  return [...completed, ...others];
+  return [...completedRows, ...statusOnlyRows];
 }
 
 /** Returns the address without its port. */

@@ -4,7 +4,7 @@ import type { RealServerStatus } from '#api';
 import {
   endpointSliceIndexes,
   endpointSliceType,
-  livePods,
+  livePodSelector,
   parseEndpointSlice,
   nodeType,
   parseNode,
@@ -89,7 +89,7 @@ export async function openRig(
       indexes: podIndexes,
       logger,
       namespace,
-      ...livePods,
+      ...livePodSelector,
     }),
     endpointSlices: watchKind({
       connection,

@@ -1,4 +1,4 @@
-import { defaultFailover, preferenceId, routedMasterId, type DirectorConfiguration } from '#api';
+import { defaultFailover, priorityElectionVrid, routedElectionVrid, type DirectorConfiguration } from '#api';
 import { ipBits, ipFamily, isInCidr, maskAddress, parseCidr, tryParseIpAddress, type IpAddress } from '#base';
 import type { ImportInput, DeepPartial } from '../importer.ts';
 import { changedNote, quote, infoNote } from '../notes.ts';
@@ -238,9 +238,9 @@ function chooseRouterIds(instances: readonly Instance[], groups: number): readon
     const id = ((defaultFailover().virtualRouterId - 1 + step) % 255) + 1;
     // A director derives further IDs from each: one for the election by priority, and from the first one for routed
     // VIPs.
-    if (taken.has(id) || taken.has(preferenceId(id))) continue;
-    if (ids.length === 0) taken.add(routedMasterId(id));
-    taken.add(id).add(preferenceId(id));
+    if (taken.has(id) || taken.has(priorityElectionVrid(id))) continue;
+    if (ids.length === 0) taken.add(routedElectionVrid(id));
+    taken.add(id).add(priorityElectionVrid(id));
     ids.push(id);
   }
   for (const line of instances[0]?.block.readAll('virtual_router_id') ?? [])

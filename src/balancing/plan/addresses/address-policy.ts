@@ -1,4 +1,4 @@
-import { controlPorts, neverServedPorts } from '#api';
+import { controlPorts, alwaysRejectedPorts } from '#api';
 import { ipFamily, type Cidr, type IpAddress } from '#base';
 import { ipSet, rangeOfCidr } from './ip-set.ts';
 import { embeddedIpv4, reservedNetworks, reservedReason, wasOnceAllowed } from './reserved-addresses.ts';
@@ -209,8 +209,8 @@ function portRule(
       return {
         reason: 'ControlPort',
         why,
-        // `neverServedPorts` are the control ports that every release has rejected.
-        exemptsServed: !ports.some((port) => neverServedPorts.includes(port)),
+        // `alwaysRejectedPorts` are the control ports that every release has rejected.
+        exemptsServed: !ports.some((port) => alwaysRejectedPorts.includes(port)),
       };
     });
   };

@@ -2,7 +2,7 @@
  * Warnings about manifest files that only `lvs-operator validate` gives. Directors do not report them, because most of
  * the set-ups that get them work.
  */
-import { adviseOnSharedServers, type NatEntry, type RealServerResource, type VirtualPort } from '#api';
+import { listSharedServerWarnings, type NatEntry, type RealServerResource, type VirtualPort } from '#api';
 import { ipFamily, objectKey } from '#base';
 import { formatAddressAndPort } from '#ipvs/pure';
 import { findCheckAndPorts } from '../checks/check-advice.ts';
@@ -30,7 +30,7 @@ export function listSharedServers(
     ...listAddressEntries(plan, desired),
     ...(servers.get(name) ?? []).flatMap((server) => listPodEntries(plan, server, services)),
   ]);
-  return adviseOnSharedServers(entries).map(({ owner, ...problem }) => ({
+  return listSharedServerWarnings(entries).map(({ owner, ...problem }) => ({
     ...problem,
     object: owner,
     path: ['spec', 'ports'],

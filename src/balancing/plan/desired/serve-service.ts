@@ -3,7 +3,7 @@ import {
   hasAdvisedWeights,
   isIntercepting,
   objectRefOf,
-  warnOfAnnotations,
+  listAnnotationWarnings,
   type RealServerResource,
   type VirtualServiceResource,
 } from '#api';
@@ -108,7 +108,7 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     warnings.warn(warning);
   // In a cluster, the controller warns of annotations itself, because a plan is repeated only when a spec changes.
   for (const resource of hasSlices ? [] : [plan.resource, ...servedRealServers])
-    for (const warning of warnOfAnnotations(resource.kind, resource.metadata))
+    for (const warning of listAnnotationWarnings(resource.kind, resource.metadata))
       warnings.warn({ object: objectRefOf(resource), path: ['metadata', 'annotations'], ...warning });
   if (!hasSourceNat && !usesOnlyLocalPods) {
     warnOfReturnPath(plan, rules, uplinks, warnings);

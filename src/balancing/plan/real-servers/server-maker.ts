@@ -1,6 +1,6 @@
 import {
   drainsAddress,
-  fixesGroupShares,
+  keepsGroupShares,
   hasAdvisedWeights,
   phaseOf,
   type Endpoint,
@@ -189,7 +189,7 @@ function usesAdvisedWeights({ resource, virtualService, rules }: JoinContext): b
  * policy fixes the share of each group.
  */
 function hasGroupWeight({ resource, virtualService }: JoinContext, isAdvised: boolean): boolean {
-  return resource.spec.weightOf === 'Group' && (!isAdvised || fixesGroupShares(virtualService.resource.spec));
+  return resource.spec.weightOf === 'Group' && (!isAdvised || keepsGroupShares(virtualService.resource.spec));
 }
 
 function realServerConfig(

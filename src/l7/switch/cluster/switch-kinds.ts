@@ -1,7 +1,7 @@
 import { isEqualJson, objectKey, type IpAddress, type Logger } from '#base';
 import {
   addressPoolType,
-  apiServerSlices,
+  apiServerSliceSelector,
   backendTlsPolicyType,
   balancingPolicyType,
   configMapType,
@@ -15,7 +15,7 @@ import {
   ingressType,
   listenerSetIndexes,
   listenerSetType,
-  livePods,
+  livePodSelector,
   namespaceType,
   nodeType,
   parseApiServerSlice,
@@ -42,7 +42,7 @@ import {
   referenceGrantType,
   serviceCidrType,
   serviceType,
-  switchServices,
+  switchServiceSelector,
   tlsRouteType,
   watchKind,
   type BackendTlsPolicyRecord,
@@ -118,7 +118,7 @@ export function watchSwitchKinds(
     /** Pods confirm that an endpoint is the pod that its slice claims. */
     pods: watchKind({
       ...basics(podType),
-      ...livePods,
+      ...livePodSelector,
       parse: podParser(),
       indexes: { address: podIndexes.address },
     }),
@@ -127,7 +127,7 @@ export function watchSwitchKinds(
     serviceCidrs: watchKind({ ...optional(serviceCidrType), parse: parseServiceCidr }),
     apiServerSlices: watchKind({
       ...basics(endpointSliceType),
-      ...apiServerSlices,
+      ...apiServerSliceSelector,
       parse: parseApiServerSlice,
     }),
     namespaces: watchKind({ ...basics(namespaceType), parse: parseNamespace }),
@@ -136,7 +136,7 @@ export function watchSwitchKinds(
     /** The Services through which the controller assigns each Gateway its ports on the L7 switches. */
     switchServices: watchKind({
       ...basics(serviceType),
-      ...switchServices(namespace),
+      ...switchServiceSelector(namespace),
       parse: parseSwitchService,
     }),
   };

@@ -1,7 +1,7 @@
 import type { AddressPoolResource } from '#api';
 import { objectKey, type IpAddress } from '#base';
 import {
-  gatewayController,
+  gatewayControllerName,
   listenerReportKey,
   mapSwitchPorts,
   type GatewayListener,
@@ -201,7 +201,9 @@ function listQuotaGateways(objects: ClusterObjects): readonly GatewayRecord[] {
   const served = new Set(objects.switchServices.map(({ gateway }) => gateway));
   return objects.gateways.filter((gateway) => {
     const found = objects.gatewayClass(gateway.className);
-    return found === undefined ? served.has(objectKey(gateway)) : found.controllerName === gatewayController;
+    return found === undefined
+      ? served.has(objectKey(gateway))
+      : found.controllerName === gatewayControllerName;
   });
 }
 
@@ -216,6 +218,6 @@ function certificateRightsOf(objects: ClusterObjects): CertificateRights {
 
 /** A missing class counts as ours, so that a Gateway that is already served stays served. */
 function hasOurClass({ className }: GatewayRecord, objects: ClusterObjects): boolean {
-  const { controllerName = gatewayController } = objects.gatewayClass(className) ?? {};
-  return controllerName === gatewayController;
+  const { controllerName = gatewayControllerName } = objects.gatewayClass(className) ?? {};
+  return controllerName === gatewayControllerName;
 }

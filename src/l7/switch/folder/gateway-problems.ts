@@ -3,7 +3,7 @@
  */
 import { objectRefOf, type GatewayResource } from '#api';
 import { objectKey, parseObjectKey } from '#base';
-import { gatewayController, type GatewayListener, type GatewayRecord } from '#cluster';
+import { gatewayControllerName, type GatewayListener, type GatewayRecord } from '#cluster';
 import {
   terminatesTls,
   findCertificateRefs,
@@ -149,11 +149,11 @@ function checkGateway(
       message,
     });
   }
-  const { controllerName = gatewayController, parametersRef: classParameters } =
+  const { controllerName = gatewayControllerName, parametersRef: classParameters } =
     objects.records.gatewayClasses.get(className) ?? {};
   const path = ['gatewayClassName'];
-  if (controllerName !== gatewayController) {
-    const message = `GatewayClass ${className} belongs to ${controllerName}. The Gateway is served, without the parameters of that class; write controllerName: ${gatewayController}.`;
+  if (controllerName !== gatewayControllerName) {
+    const message = `GatewayClass ${className} belongs to ${controllerName}. The Gateway is served, without the parameters of that class; write controllerName: ${gatewayControllerName}.`;
     problems.push({ path, severity: 'warning', reason: 'UnsupportedValue', message });
   } else if (
     classParameters !== undefined &&

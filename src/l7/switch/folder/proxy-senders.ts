@@ -1,7 +1,7 @@
 /** Decides from whom the Gateways of a folder accept the PROXY protocol. */
 import { virtualServiceKeyOf } from '#api';
 import { memoize, objectKey, type Cidr, type IpAddress } from '#base';
-import { gatewayController, type GatewayRecord } from '#cluster';
+import { gatewayControllerName, type GatewayRecord } from '#cluster';
 import { rejectProxySenders } from '#gateway';
 import type { GroupedResources } from '#manifests';
 import type { Rejection } from '#plan';
@@ -31,7 +31,7 @@ export function checkProxySenders(
   const policyBy = (key: string) => balancingPolicies.find(({ metadata }) => objectKey(metadata) === key);
   return memoize((gateway: GatewayRecord): ProxySenders => {
     const found = records.gatewayClasses.get(gateway.className);
-    const owners = [gateway, found?.controllerName === gatewayController ? found : undefined];
+    const owners = [gateway, found?.controllerName === gatewayControllerName ? found : undefined];
     const policy = findPolicies(owners, policyBy).find(({ spec }) => spec.requests !== undefined);
     const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
     if (policy === undefined || senders.length === 0) return {};

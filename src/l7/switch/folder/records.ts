@@ -10,7 +10,7 @@ import {
 import { compareText, objectKey, type ListChanges } from '#base';
 import {
   gatewayType,
-  listRefs,
+  listRuleServices,
   makeQuotas,
   parseBackendRef,
   parseBackendTlsPolicy,
@@ -306,7 +306,7 @@ function routeRecord(resource: RouteResource, realServers: FolderRecords['realSe
     ...route,
     kind: resource.kind,
     rules,
-    backendRefs: rules.flatMap(listRefs),
+    backendRefs: rules.flatMap(listRuleServices),
   };
 }
 

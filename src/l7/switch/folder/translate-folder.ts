@@ -1,6 +1,6 @@
 import { objectRefOf, readPasswords, type RealServerResource } from '#api';
 import { diffLists, isSameList, objectKey, type IpAddress } from '#base';
-import { gatewayController } from '#cluster';
+import { gatewayControllerName } from '#cluster';
 import type { GroupedResources } from '#manifests';
 import { compilePools, createServerPolicy, type Rejection } from '#plan';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
@@ -256,7 +256,7 @@ function makeFolderObjects(
     gatewaysOf: () => [],
     gatewayClass: (name) => {
       const found = records.gatewayClasses.get(name);
-      return found?.controllerName === gatewayController ? found : undefined;
+      return found?.controllerName === gatewayControllerName ? found : undefined;
     },
     routesOf: (gateway) => (routes.get(gateway) ?? []).map(({ route }) => route),
     grantsOf: () => records.grants,

@@ -7,9 +7,10 @@ import type { ResourceRule } from '../schema/problem.ts';
 
 const announcements = ['l2', 'routed', 'node', 'none'] as const;
 const oneAnnouncementMessage = `has more than one of ${announcements.join(', ')}; keep one of them`;
-const notHeldMessage =
+const floatingNotAllowedMessage =
   'needs directors to hold the addresses, but announce.none or node is set; remove one of them';
-const notFilteredMessage = 'cannot be Reject, because directors filter no ports with announce.none or node';
+const rejectNotAllowedMessage =
+  'cannot be Reject, because directors filter no ports with announce.none or node';
 const isHeldByDirectorsCel = '!has(self.announce) || !has(self.announce.none) && !has(self.announce.node)';
 const onePerFamilyMessage = 'must be single addresses with announce.node, and at most one of each IP family';
 const controlPortMessage = 'is a control port of the host or cluster; remove it';
@@ -19,11 +20,15 @@ const namedNamespacesMessage =
 const ownPoolMessage = 'needs a pool without addresses; move it to a pool of its own';
 const reversedRangeMessage = 'is before the first port of its range';
 
-/** Validation rules that the AddressPool schema cannot express. Paths are relative to the object. */
+/**
+ * Validation rules that the AddressPool schema cannot express. Paths are relative to the object. Each rule has its
+ * `guarantee` for the API reference, and the same check in CEL for the API server. `beyondApiServer` says what CEL
+ * cannot check.
+ */
 export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   {
     name: 'DuplicateRange',
-    promise: 'CIDRs and ranges are unique.',
+    guarantee: 'CIDRs and ranges are unique.',
     violations: ({ addresses, floatingAddresses = [], realServerCIDRs }) => [
       ...duplicateViolations(floatingAddresses, (ip) => ip, ['spec', 'floatingAddresses']),
       ...duplicateViolations(addresses, ({ first, last }) => `${first}-${last}`, ['spec', 'addresses']),
@@ -37,57 +42,57 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   },
   {
     name: 'DuplicateNamespace',
-    promise: 'Namespaces are unique.',
+    guarantee: 'Namespaces are unique.',
     violations: ({ namespaces }) => duplicateViolations(namespaces, (name) => name, ['spec', 'namespaces']),
     cel: [],
   },
   {
     name: 'Announcement',
-    promise: 'announce sets at most one of l2, routed, node and none.',
+    guarantee: 'announce sets at most one of l2, routed, node and none.',
     violations: ({ announce }) =>
-      announcements.filter((way) => announce?.[way] !== undefined).length > 1
+      announcements.filter((method) => announce?.[method] !== undefined).length > 1
         ? [{ path: ['spec', 'announce'], message: oneAnnouncementMessage }]
         : [],
     cel: [
       {
         at: ['spec', 'announce'],
-        rule: `${announcements.map((way) => `(has(self.${way}) ? 1 : 0)`).join(' + ')} <= 1`,
+        rule: `${announcements.map((method) => `(has(self.${method}) ? 1 : 0)`).join(' + ')} <= 1`,
         message: oneAnnouncementMessage,
       },
     ],
   },
   {
     name: 'NotAnnounced',
-    promise: 'A pool with announce.none or node has no floatingAddresses, and does not reject other ports.',
+    guarantee: 'A pool with announce.none or node has no floatingAddresses, and does not reject other ports.',
     violations: ({ announce, floatingAddresses, otherPorts }) =>
       (announce?.none ?? announce?.node) === undefined
         ? []
         : [
             ...(floatingAddresses === undefined
               ? []
-              : [{ path: ['spec', 'floatingAddresses'], message: notHeldMessage }]),
+              : [{ path: ['spec', 'floatingAddresses'], message: floatingNotAllowedMessage }]),
             ...(otherPorts === 'Reject'
-              ? [{ path: ['spec', 'otherPorts'], message: notFilteredMessage }]
+              ? [{ path: ['spec', 'otherPorts'], message: rejectNotAllowedMessage }]
               : []),
           ],
     cel: [
       {
         at: ['spec'],
         rule: `!has(self.floatingAddresses) || ${isHeldByDirectorsCel}`,
-        message: notHeldMessage,
+        message: floatingNotAllowedMessage,
         fieldPath: '.floatingAddresses',
       },
       {
         at: ['spec'],
         rule: `!has(self.otherPorts) || self.otherPorts == 'Host' || ${isHeldByDirectorsCel}`,
-        message: notFilteredMessage,
+        message: rejectNotAllowedMessage,
         fieldPath: '.otherPorts',
       },
     ],
   },
   {
     name: 'NodePoolInvalid',
-    promise: 'A pool with announce.node has at most one address of each family, and no control port.',
+    guarantee: 'A pool with announce.node has at most one address of each family, and no control port.',
     violations: ({ announce, addresses }) => {
       const { ports = [] } = announce?.node ?? {};
       const families = addresses.flatMap(({ first, last }) => (first === last ? ipFamily(first) : []));
@@ -119,14 +124,14 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   },
   {
     name: 'SelectorValues',
-    promise: selectorRuleSummary,
+    guarantee: selectorRuleSummary,
     violations: ({ namespaceSelector }) =>
       selectorViolations(namespaceSelector, ['spec', 'namespaceSelector']),
     cel: selectorCel(['spec', 'namespaceSelector']),
   },
   {
     name: 'ControlPortsForTenants',
-    promise: 'A pool with allowedControlPorts lists its namespaces by name, and each port once.',
+    guarantee: 'A pool with allowedControlPorts lists its namespaces by name, and each port once.',
     violations: ({ allowedControlPorts: ports, namespaces, namespaceSelector }) => [
       ...(ports !== undefined && (namespaces.includes('*') || namespaceSelector !== undefined)
         ? [{ path: ['spec', 'allowedControlPorts'], message: namedNamespacesMessage }]
@@ -145,7 +150,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   },
   {
     name: 'InterceptInvalid',
-    promise:
+    guarantee:
       'A pool with intercept lists its namespaces by name and has no addresses. endPort is at least port.',
     violations: ({ intercept, addresses, namespaces, namespaceSelector }) => {
       if (intercept === undefined) return [];
@@ -183,7 +188,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
   },
   {
     name: 'DefaultPoolEmpty',
-    promise: 'The default pool has addresses.',
+    guarantee: 'The default pool has addresses.',
     violations: (pool) =>
       pool.default && pool.addresses.length === 0
         ? [

@@ -1,4 +1,4 @@
-import { warningsMeaning } from '../schema/warnings.ts';
+import { warningsDescription } from '../schema/warnings.ts';
 import type { AddressPoolResource } from './address-pool.ts';
 import { ipAddress, keyedList, lenientFields, objectName, set, text, timestamp } from '../schema/fields.ts';
 import { commonStatus, count, readStatus, resourceVersion, type StatusOf } from '../schema/status-fields.ts';
@@ -11,13 +11,17 @@ const conditionTypes = {
   OutsidePool:
     'VirtualServices keep addresses from this pool that no pool offers to their namespace any more. Present only ' +
     'while true',
-  Warnings: warningsMeaning,
+  Warnings: warningsDescription,
 } as const;
 export type AddressPoolConditionType = keyof typeof conditionTypes;
 
 export const maxReleasedAddresses = 200;
 export const maxAwaitedDirectors = 16;
 
+/**
+ * The status of an AddressPool. `lenientFields` is an object schema that ignores unknown fields, which a later release
+ * may write.
+ */
 export const addressPoolStatusSchema = lenientFields({
   ...commonStatus(conditionTypes),
   counts: lenientFields({

@@ -1,5 +1,5 @@
 import type { Problem } from '#base';
-import { warnOfEmptySelector } from '../schema/label-selector.ts';
+import { findEmptySelectorWarning } from '../schema/label-selector.ts';
 import { apiGroup } from '../schema/metadata.ts';
 import type { AddressPoolResource } from './address-pool.ts';
 
@@ -9,12 +9,12 @@ import type { AddressPoolResource } from './address-pool.ts';
  */
 export const removedFromValuesAnnotation = `${apiGroup}/left-values`;
 
-/** Returns why a valid pool of a cluster may not do its job. */
-export function warnOfPool(
+/** Returns warnings for a pool in a cluster that is valid, but probably does not work as intended. */
+export function listPoolWarnings(
   { metadata, spec }: Pick<AddressPoolResource, 'metadata' | 'spec'>,
   hasSeveralDirectors: boolean,
 ): readonly Problem[] {
-  const warnings: Problem[] = [warnOfEmptySelector(spec) ?? []].flat();
+  const warnings: Problem[] = [findEmptySelectorWarning(spec) ?? []].flat();
   const isOnlyFloating = spec.addresses.length === 0 && spec.floatingAddresses !== undefined;
   if (hasSeveralDirectors && lacksAnnounce(spec) && (spec.addresses.length > 0 || isOnlyFloating))
     warnings.push({

@@ -199,17 +199,18 @@ export function listNodeAddresses(pools: Iterable<Pick<AddressPoolResource, 'spe
   );
 }
 
-/** Ranges may overlap: an address counts once. */
+/** Returns the number of addresses in a pool. An address in several overlapping ranges counts once. */
 export function countPoolAddresses(spec: AddressPoolResource['spec']): bigint {
   const ranges = spec.addresses.toSorted((a, b) => compareIpAddresses(a.first, b.first));
   let total = 0n;
-  let end: IpAddress | undefined;
+  let lastCounted: IpAddress | undefined;
   for (const { first, last } of ranges) {
-    if (end !== undefined && compareIpAddresses(last, end) <= 0) continue;
-    const isOverlapping = end !== undefined && compareIpAddresses(first, end) <= 0;
-    const from = isOverlapping && end !== undefined ? ipToBigInt(end) + 1n : ipToBigInt(first);
+    if (lastCounted !== undefined && compareIpAddresses(last, lastCounted) <= 0) continue;
+    const isOverlapping = lastCounted !== undefined && compareIpAddresses(first, lastCounted) <= 0;
+    const from =
+      isOverlapping && lastCounted !== undefined ? ipToBigInt(lastCounted) + 1n : ipToBigInt(first);
     total += ipToBigInt(last) - from + 1n;
-    end = last;
+    lastCounted = last;
   }
   return total;
 }

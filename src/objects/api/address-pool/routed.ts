@@ -3,12 +3,14 @@ import { fields, flag, integer, list, objectName, text } from '../schema/fields.
 /** Returns a pattern for the decimal numbers from 0 to `max`, so that the API server checks the limit too. */
 function numberUpTo(max: number): string {
   const digits = String(max);
-  const sameLength = Array.from(digits).flatMap((digit, index) => {
+  const sameLengthPatterns = Array.from(digits).flatMap((digit, index) => {
     const [minDigit, maxDigit] = [index === 0 ? 1 : 0, Number(digit) - 1];
-    const rest = digits.length - index - 1;
-    return maxDigit < minDigit ? [] : `${digits.slice(0, index)}[${minDigit}-${maxDigit}][0-9]{${rest}}`;
+    const remainingDigits = digits.length - index - 1;
+    return maxDigit < minDigit
+      ? []
+      : `${digits.slice(0, index)}[${minDigit}-${maxDigit}][0-9]{${remainingDigits}}`;
   });
-  return `(0|[1-9][0-9]{0,${digits.length - 2}}|${sameLength.join('|')}|${digits})`;
+  return `(0|[1-9][0-9]{0,${digits.length - 2}}|${sameLengthPatterns.join('|')}|${digits})`;
 }
 
 const [uint16Pattern, uint32Pattern] = [numberUpTo(2 ** 16 - 1), numberUpTo(2 ** 32 - 1)];

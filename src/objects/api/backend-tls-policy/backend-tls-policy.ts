@@ -46,10 +46,11 @@ export const backendTlsPolicySpecSchema = fields(
 
 export type BackendTlsPolicySpec = Immutable<z.output<typeof backendTlsPolicySpecSchema>>;
 
+/** Validation rules that the BackendTLSPolicy schema cannot express. */
 export const backendTlsPolicyRules: readonly ObjectRule<BackendTlsPolicySpec>[] = [
   {
     name: 'AuthoritiesMismatch',
-    promise: 'A policy either references CA certificates or uses those of the system.',
+    guarantee: 'A policy either references CA certificates or uses those of the system.',
     violations: ({ validation: { caCertificateRefs, wellKnownCACertificates } }) =>
       (caCertificateRefs.length === 0) === (wellKnownCACertificates === undefined)
         ? [
@@ -62,7 +63,7 @@ export const backendTlsPolicyRules: readonly ObjectRule<BackendTlsPolicySpec>[] 
   },
   {
     name: 'OtherNames',
-    promise: 'The hostname that the L7 switch sends as SNI is also the one that it verifies.',
+    guarantee: 'The hostname that the L7 switch sends as SNI is also the one that it verifies.',
     violations: ({ validation: { hostname, subjectAltNames } }) =>
       subjectAltNames.flatMap((name, index) =>
         name.hostname === hostname

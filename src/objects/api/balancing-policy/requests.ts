@@ -6,7 +6,10 @@ export const defaultCookieName = 'lvs-session';
 
 const nameSchema = (description: string) => text(description, /^[A-Za-z0-9_-]+$/, 64);
 
-/** How the L7 switch handles requests. Directors do not see requests. */
+/**
+ * The field `requests` of a BalancingPolicy: how the L7 switch (HAProxy) handles HTTP requests. Directors balance only
+ * connections, so it does not affect them.
+ */
 export const requestsSchema = fields({
   persistence: fields({
     cookie: fields({
@@ -77,9 +80,10 @@ export type RequestsSpec = Immutable<ReturnType<typeof requestsSchema.parse>>;
 
 const oneFieldMessage = 'needs exactly one of pathSegment, header and cookie';
 
+/** The validation rule for `requests.hashOn`, in TypeScript and in CEL for the API server. */
 export const requestsRule: ResourceRule<{ readonly requests?: RequestsSpec | undefined }> = {
   name: 'HashInvalid',
-  promise: 'hashOn sets exactly one field.',
+  guarantee: 'hashOn sets exactly one field.',
   violations: ({ requests }) => {
     const hashOn = requests?.hashOn;
     if (hashOn === undefined) return [];

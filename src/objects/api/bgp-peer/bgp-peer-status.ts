@@ -1,6 +1,6 @@
 import { lenientFields, text } from '../schema/fields.ts';
 import { commonStatus, readStatus, type StatusOf } from '../schema/status-fields.ts';
-import { warningsMeaning } from '../schema/warnings.ts';
+import { warningsDescription } from '../schema/warnings.ts';
 import type { BgpPeerResource } from './bgp-peer.ts';
 
 /**
@@ -10,7 +10,7 @@ import type { BgpPeerResource } from './bgp-peer.ts';
 export const bgpPeerStatusSchema = lenientFields({
   conditions: commonStatus({
     Established: 'every director that the peer selects has an established session',
-    Warnings: warningsMeaning,
+    Warnings: warningsDescription,
   }).conditions,
   established: text('two numbers, such as 1/2', /^\d+\/\d+$/, 16)
     .optional()

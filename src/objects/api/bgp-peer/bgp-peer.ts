@@ -81,7 +81,7 @@ export interface BgpPeerResource {
 
 const loopback = ['127.0.0.0/8', '::1/128'].map(parseCidr);
 
-/** A peer with such an address is a routing daemon on the host of each director. */
+/** Whether a BGPPeer has a loopback address. Such a peer is a routing daemon on the host of each director. */
 export function isLoopbackPeer(address: IpAddress): boolean {
   return loopback.some((network) => isInCidr(address, network));
 }
@@ -103,7 +103,7 @@ const keepaliveMessage = 'must be less than holdSeconds';
 export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
   {
     name: 'PeerAddress',
-    promise: 'address is a unicast address, and no IPv6 link-local one.',
+    guarantee: 'address is a unicast address, and no IPv6 link-local one.',
     violations: ({ address }) =>
       unusableNetworks.some((network) => isInCidr(address, network))
         ? [{ path: ['spec', 'address'], message: unusableAddressMessage }]
@@ -118,7 +118,7 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
   },
   {
     name: 'SourceFamily',
-    promise: 'sourceAddress has the IP family of address.',
+    guarantee: 'sourceAddress has the IP family of address.',
     violations: ({ address, sourceAddress }) =>
       sourceAddress !== undefined && ipFamily(sourceAddress.address) !== ipFamily(address)
         ? [{ path: ['spec', 'sourceAddress'], message: familyMismatchMessage }]
@@ -134,7 +134,7 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
   },
   {
     name: 'KeepaliveTooRare',
-    promise: 'keepaliveSeconds is less than holdSeconds.',
+    guarantee: 'keepaliveSeconds is less than holdSeconds.',
     violations: ({ keepaliveSeconds = 0, holdSeconds }) =>
       keepaliveSeconds < holdSeconds
         ? []
@@ -150,7 +150,7 @@ export const bgpPeerRules: readonly ResourceRule<BgpPeerSpec>[] = [
   },
   {
     name: 'SelectorValues',
-    promise: selectorRuleSummary,
+    guarantee: selectorRuleSummary,
     violations: ({ nodeSelector }) => selectorViolations(nodeSelector, ['spec', 'nodeSelector']),
     cel: selectorCel(['spec', 'nodeSelector']),
   },

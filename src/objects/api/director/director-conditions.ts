@@ -94,8 +94,9 @@ export function withRankReason(message: string, rankReason: string | undefined):
   return rankReason === undefined ? message : `${message} Its rank: ${rankReason}.`;
 }
 
-export function readRankReason(owner: Pick<Condition, 'message'> | undefined): string | undefined {
-  return / Its rank: (.+)\.$/.exec(owner?.message ?? '')?.[1];
+/** Extracts the reason that `withRankReason` has appended to the message of the condition `Owner`. */
+export function readRankReason(ownerCondition: Pick<Condition, 'message'> | undefined): string | undefined {
+  return / Its rank: (.+)\.$/.exec(ownerCondition?.message ?? '')?.[1];
 }
 
 /** Whether a condition of a director reports a problem. Deprecated ones never do, because they repeat another. */

@@ -6,7 +6,7 @@ import { apiVersion } from '../schema/metadata.ts';
 import type { ObjectRule } from '../schema/problem.ts';
 import { duplicateViolations } from '../schema/duplicates.ts';
 import { findPrometheusMistake, prometheusSettingsSchema } from './prometheus-settings.ts';
-import { routedMasterId } from './router-ids.ts';
+import { routedElectionVrid } from './router-ids.ts';
 import { scriptFields, scriptRules } from './scripts.ts';
 import { virtualRoutingField, virtualRoutingRule } from './virtual-routing.ts';
 
@@ -261,25 +261,28 @@ export type DirectorConfiguration = Immutable<
   Omit<z.output<typeof directorConfigurationSchema>, 'apiVersion' | 'kind'>
 >;
 
+/** Validation rules that the DirectorConfiguration schema cannot express. */
 export const directorConfigurationRules: readonly ObjectRule<DirectorConfiguration>[] = [
   {
     name: 'DuplicateUplink',
-    promise: 'Uplinks are unique.',
+    guarantee: 'Uplinks are unique.',
     violations: ({ uplinks = [] }) =>
       duplicateViolations(uplinks, (uplink) => uplink.interface, ['uplinks'], 'interface'),
   },
   {
     name: 'DuplicateDirector',
-    promise: 'Director addresses are unique.',
+    guarantee: 'Director addresses are unique.',
     violations: ({ failover }) =>
       duplicateViolations(failover?.directors ?? [], (ip) => ip, ['failover', 'directors'], 'director'),
   },
   {
     name: 'DuplicateInstance',
-    promise: 'Each VRRP instance has its own VRID and its own addresses.',
+    guarantee: 'Each VRRP instance has its own VRID and its own addresses.',
     violations: ({ failover }) => {
       const { instances = [], virtualRouterId: defaultVrid = 0 } = failover ?? {};
-      const reservedVrids = [defaultVrid, routedMasterId(defaultVrid)];
+      // The instance that elects one director to keep the routed VIPs has a VRID that is derived from the configured
+      // one.
+      const reservedVrids = [defaultVrid, routedElectionVrid(defaultVrid)];
       const message = `is taken by failover.virtualRouterId, which uses ${reservedVrids.join(' and ')}; choose another`;
       return [
         ...instances.flatMap(({ virtualRouterId }, index) =>
@@ -299,19 +302,20 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
   },
   {
     name: 'DuplicateInterfaceAddress',
-    promise: 'An address is listed for one interface only.',
+    guarantee: 'An address is listed for one interface only.',
     violations: ({ failover }) => findRepeatedAddresses(failover?.interfaces ?? [], 'interfaces'),
   },
   {
     name: 'PreemptNeedsPriority',
-    promise: 'preempt is set only with a priority.',
+    guarantee: 'preempt is set only with a priority.',
     violations: ({ failover }) => {
       if (failover === undefined || failover.priority !== undefined) return [];
       const { instances = [], preempt } = failover;
       const message = 'has no effect without a priority; set one, or remove it';
-      const isUsed = preempt === undefined || instances.some((instance) => instance.priority !== undefined);
+      const isPreemptValid =
+        preempt === undefined || instances.some((instance) => instance.priority !== undefined);
       return [
-        ...(isUsed ? [] : [{ path: ['failover', 'preempt'], message }]),
+        ...(isPreemptValid ? [] : [{ path: ['failover', 'preempt'], message }]),
         ...instances.flatMap((instance, index) =>
           instance.preempt !== undefined && instance.priority === undefined
             ? { path: ['failover', 'instances', index, 'preempt'], message }
@@ -322,7 +326,7 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
   },
   {
     name: 'SourceNatNeedsSync',
-    promise: 'synchronizeSourceNAT can be true only with synchronizeConnections.',
+    guarantee: 'synchronizeSourceNAT can be true only with synchronizeConnections.',
     violations: ({ failover }) =>
       failover?.synchronizeSourceNAT === true && !failover.synchronizeConnections
         ? [
@@ -335,7 +339,7 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
   },
   {
     name: 'PrometheusUrl',
-    promise:
+    guarantee:
       'prometheus.url is a valid URL, and uses https with a token, a password or a CA. A username goes with a ' +
       'passwordFile and without a tokenFile, and a tenantHeader needs a tenantFile.',
     violations: ({ prometheus }) => {
@@ -347,7 +351,7 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
   virtualRoutingRule,
   {
     name: 'CheckOrder',
-    promise: 'fullCheckSeconds is at least driftCheckSeconds.',
+    guarantee: 'fullCheckSeconds is at least driftCheckSeconds.',
     violations: ({ driftCheckSeconds, fullCheckSeconds }) =>
       fullCheckSeconds < driftCheckSeconds
         ? [
@@ -361,13 +365,13 @@ export const directorConfigurationRules: readonly ObjectRule<DirectorConfigurati
 ];
 
 function findRepeatedAddresses(entries: readonly { readonly addresses: readonly string[] }[], field: string) {
-  const owners = new Map<string, number>();
+  const firstIndexByIp = new Map<string, number>();
   return entries.flatMap(({ addresses }, index) =>
     addresses.flatMap((ip, addressIndex) => {
-      const owner = owners.get(ip);
-      owners.set(ip, owner ?? index);
-      const message = `repeats ${ip} of failover.${field}[${owner}]; list it once`;
-      return owner === undefined
+      const firstIndex = firstIndexByIp.get(ip);
+      firstIndexByIp.set(ip, firstIndex ?? index);
+      const message = `repeats ${ip} of failover.${field}[${firstIndex}]; list it once`;
+      return firstIndex === undefined
         ? []
         : { path: ['failover', field, index, 'addresses', addressIndex], message };
     }),

@@ -1,5 +1,5 @@
 import { ipFamily, type IpAddress, type Problem } from '#base';
-import { warningsMeaning } from '../schema/warnings.ts';
+import { warningsDescription } from '../schema/warnings.ts';
 import { maxAddressRoles } from './address-roles.ts';
 import { directorConditions } from './director-conditions.ts';
 import type { DirectorResource } from './director.ts';
@@ -32,8 +32,8 @@ import {
  */
 export const maxDirectorListLength = 200;
 
-/** The reason for a VIP that no router learns by BGP. */
-export const noBgpSession = 'NoBGPSession';
+/** The `reason` of the problem that no BGP session announces a VIP. */
+export const noBgpSessionReason = 'NoBGPSession';
 export const maxBgpSessions = 64;
 export const maxAnnouncedPrefixes = 100;
 
@@ -51,7 +51,7 @@ const bgpSessionSchema = lenientFields({
   ),
 });
 
-const objectProblems = list(
+const objectProblemsSchema = list(
   lenientFields({
     object: freeText('an object', 600).describe('The object, such as RealServer default/web.'),
     reason: asReason(freeText('a word in CamelCase', 128)).describe('Machine-readable reason in CamelCase.'),
@@ -61,10 +61,14 @@ const objectProblems = list(
   maxDirectorListLength,
 ).optional();
 
+/**
+ * The status of a Director. `lenientFields` is an object schema that ignores unknown fields, which a later release may
+ * write.
+ */
 export const directorStatusSchema = lenientFields({
   ...commonStatus({
     ...Object.fromEntries(Object.entries(directorConditions).map(([type, row]) => [type, row.meaning])),
-    Warnings: warningsMeaning,
+    Warnings: warningsDescription,
     ...progressConditionTypes,
   }),
   version: freeText('a version', 64).optional().describe('Version of lvs-operator on the node.'),
@@ -264,8 +268,12 @@ export const directorStatusSchema = lenientFields({
   )
     .optional()
     .describe('VirtualServices with real servers that get connections and do not serve them. At most 200.'),
-  refused: objectProblems.describe('Objects that this director rejected in whole or in part. At most 200.'),
-  warnings: objectProblems.describe('Problems of objects that this director has accepted. At most 200.'),
+  refused: objectProblemsSchema.describe(
+    'Objects that this director rejected in whole or in part. At most 200.',
+  ),
+  warnings: objectProblemsSchema.describe(
+    'Problems of objects that this director has accepted. At most 200.',
+  ),
   addressRoles: list(
     lenientFields({
       ip: ipAddress().describe('The VIP.'),
@@ -306,9 +314,13 @@ export type UnannouncedPool = NonNullable<DirectorStatus['bgp']>['unannouncedPoo
 export type DirectorDrain = DirectorStatus['drains'][number];
 export type DirectorFailingService = DirectorStatus['failingServices'][number];
 export type DirectorUnservedService = DirectorStatus['unservedServices'][number];
+/** An object that a director has rejected in whole or in part. The status lists these in `refused`. */
 export type DirectorRejection = DirectorStatus['refused'][number];
 
-/** Returns why a director does not announce one of these VIPs, if that is so. */
+/**
+ * Returns the problem if one of `addresses` is in a pool whose VIPs of that IP family the director does not announce by
+ * BGP.
+ */
 export function findUnannouncedVip(
   pools: readonly UnannouncedPool[],
   addresses: readonly { readonly ip: IpAddress; readonly pool?: string | undefined }[],
@@ -316,7 +328,7 @@ export function findUnannouncedVip(
   const found = pools.find(({ name, family }) =>
     addresses.some(({ ip, pool }) => pool === name && ipFamily(ip) === family),
   );
-  return found && { reason: noBgpSession, message: found.message };
+  return found && { reason: noBgpSessionReason, message: found.message };
 }
 
 /** Reads the status and omits malformed or missing fields. Never throws. */

@@ -4,8 +4,8 @@ import type { Immutable } from '../schema/immutable.ts';
 import type { Metadata, apiVersion } from '../schema/metadata.ts';
 import type { ResourceRule } from '../schema/problem.ts';
 
-/** The length limit of the reason, in characters. Conditions and /readyz include the reason. */
-const maxMaintenanceReason = 256;
+/** The length limit of `maintenance.reason`, in characters. Conditions and /readyz include the reason. */
+const maxReasonLength = 256;
 
 /** The spec only puts a director into maintenance. All else follows from its node and from the other objects. */
 export const directorSpecSchema = fields({
@@ -17,7 +17,7 @@ export const directorSpecSchema = fields({
     reason: text(
       'a line of text without spaces at its ends',
       /^[^ \p{Cc}](\P{Cc}*[^ \p{Cc}])?$/u,
-      maxMaintenanceReason,
+      maxReasonLength,
     )
       .optional()
       .describe(
@@ -31,22 +31,22 @@ export const directorSpecSchema = fields({
 export type DirectorSpec = Immutable<z.output<typeof directorSpecSchema>>;
 export type DirectorMaintenance = NonNullable<DirectorSpec['maintenance']>;
 
-const reasonWithoutDrain = 'needs drain: true; remove it or set drain: true';
+const reasonWithoutDrainMessage = 'needs drain: true; remove it or set drain: true';
 
 /** Validation rules that the Director schema cannot express. Paths are relative to the object. */
 export const directorRules: readonly ResourceRule<DirectorSpec>[] = [
   {
     name: 'ReasonWithoutDrain',
-    promise: 'maintenance.reason requires maintenance.drain to be true.',
+    guarantee: 'maintenance.reason requires maintenance.drain to be true.',
     violations: ({ maintenance }) =>
       maintenance?.reason !== undefined && !maintenance.drain
-        ? [{ path: ['spec', 'maintenance', 'reason'], message: reasonWithoutDrain }]
+        ? [{ path: ['spec', 'maintenance', 'reason'], message: reasonWithoutDrainMessage }]
         : [],
     cel: [
       {
         at: ['spec', 'maintenance'],
         rule: 'self.drain || !has(self.reason)',
-        message: reasonWithoutDrain,
+        message: reasonWithoutDrainMessage,
         fieldPath: '.reason',
       },
     ],

@@ -33,7 +33,10 @@ const settingDependencies = [
   ['tenantHeader', 'tenantFile'],
 ] as const;
 
-/** Returns the first setting that does not fit the others. The message quotes no value. */
+/**
+ * Returns the first setting that does not fit the others, with a message that quotes no value.
+ * @param nameOf returns the name of a setting for the message, as a field or as a flag
+ */
 export function findPrometheusMistake(
   settings: PrometheusSettings,
   nameOf: (setting: Setting) => string,

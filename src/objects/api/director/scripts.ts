@@ -90,12 +90,13 @@ interface ScriptSettings {
 }
 
 const isAmong = (events: readonly string[]) => (event: HookEvent) => events.includes(event);
-const needsFailover = 'needs failover, which is not configured';
+const needsFailoverMessage = 'needs failover, which is not configured';
 
+/** Validation rules for the script fields that their schemas cannot express. */
 export const scriptRules: readonly ObjectRule<ScriptSettings>[] = [
   {
     name: 'ScriptInvalid',
-    promise: 'Scripts have unique names, and programs are absolute paths or plain names.',
+    guarantee: 'Scripts have unique names, and programs are absolute paths or plain names.',
     violations: ({ scripts = [] }) => [
       ...duplicateViolations(scripts, ({ name }) => name, ['scripts'], 'name'),
       ...scripts.flatMap(({ command: [program = ''] }, index) =>
@@ -110,7 +111,7 @@ export const scriptRules: readonly ObjectRule<ScriptSettings>[] = [
   },
   {
     name: 'ScriptUnknown',
-    promise: 'Hooks and tracked scripts name a declared script.',
+    guarantee: 'Hooks and tracked scripts name a declared script.',
     violations: (settings) => {
       const names = new Set(settings.scripts?.map(({ name }) => name));
       return (['hooks', 'trackedScripts'] as const).flatMap((field) =>
@@ -124,11 +125,11 @@ export const scriptRules: readonly ObjectRule<ScriptSettings>[] = [
   },
   {
     name: 'ScriptWithoutEffect',
-    promise:
+    guarantee:
       'VRRP hooks and tracked scripts need failover, and the filters of a hook apply to all its events.',
     violations: ({ hooks = [], trackedScripts = [], failover }) => [
       ...(failover === undefined && trackedScripts.length > 0
-        ? [{ path: ['trackedScripts'], message: needsFailover }]
+        ? [{ path: ['trackedScripts'], message: needsFailoverMessage }]
         : []),
       ...trackedScripts.flatMap(({ weight = 0 }, index) =>
         weight === 0 || failover === undefined || failover.priority !== undefined
@@ -164,7 +165,7 @@ function hookViolations(hook: HookSpec, index: number, hasFailover: boolean): re
   );
   if (vrrpEvent === undefined || hasFailover) return filterViolations;
   return [
-    { path: ['hooks', index, 'events'], message: `has ${vrrpEvent}, and ${needsFailover}` },
+    { path: ['hooks', index, 'events'], message: `has ${vrrpEvent}, and ${needsFailoverMessage}` },
     ...filterViolations,
   ];
 }

@@ -23,6 +23,7 @@ const entrySchema = fields({
   ),
 });
 
+/** The field `virtualRouting` of a DirectorConfiguration, like `virtual_routes` and `virtual_rules` of keepalived. */
 export const virtualRoutingField = list(entrySchema, 0, 4096)
   .optional()
   .describe(
@@ -36,7 +37,7 @@ export const virtualRoutingRule: ObjectRule<{
   readonly virtualRouting?: readonly VirtualRoutingSpec[] | undefined;
 }> = {
   name: 'VirtualRoutingInvalid',
-  promise: 'A prefix length leaves room for neighbours, and each policy rule has a priority.',
+  guarantee: 'A prefix length leaves room for neighbours, and each policy rule has a priority.',
   violations: ({ virtualRouting = [] }) =>
     virtualRouting.flatMap(({ vip, prefixLength = 0, rules = [] }, index) => [
       ...(prefixLength < ipBits(ipFamily(vip))

@@ -13,6 +13,10 @@ export interface ExternalServiceResource {
 /** Accepts any fields, because the Service may also be meant for a cluster. */
 export const externalServiceSpecSchema = z.record(z.string(), z.unknown());
 
-export function isExternalService({ apiVersion, kind, spec }: Readonly<Record<string, unknown>>): boolean {
+export function isExternalNameService({
+  apiVersion,
+  kind,
+  spec,
+}: Readonly<Record<string, unknown>>): boolean {
   return apiVersion === 'v1' && kind === 'Service' && isRecord(spec) && spec['type'] === 'ExternalName';
 }

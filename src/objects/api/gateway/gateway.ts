@@ -73,7 +73,10 @@ const gatewayTlsSchema = fields({
   frontend: fields({
     default: clientValidationSchema.prefault({}),
     perPort: list(fields({ port: integer(1, 65_535), tls: clientValidationSchema }), 0, maxListLength)
-      .refine((all) => new Set(all.map(({ port }) => port)).size === all.length, 'must name each port once')
+      .refine(
+        (entries) => new Set(entries.map(({ port }) => port)).size === entries.length,
+        'must name each port once',
+      )
       .default([]),
   }).optional(),
   backend: fields({ clientCertificateRef: certificateRefSchema.optional() }).optional(),
@@ -121,7 +124,7 @@ export type GatewaySpec = Immutable<z.output<typeof gatewaySpecSchema>>;
 export const gatewayRules: readonly ObjectRule<Pick<GatewaySpec, 'listeners'>>[] = [
   {
     name: 'TlsMismatch',
-    promise: 'Listeners that terminate TLS have certificates, and other listeners have none.',
+    guarantee: 'Listeners that terminate TLS have certificates, and other listeners have none.',
     violations: ({ listeners }) =>
       listeners.flatMap(({ protocol, tls }, index) => {
         const path = ['spec', 'listeners', index, 'tls'];
@@ -139,24 +142,34 @@ export const gatewayRules: readonly ObjectRule<Pick<GatewaySpec, 'listeners'>>[]
               message: 'must be Terminate: the L7 switch terminates TLS to read requests',
             },
           ];
-        const refs = [...path, 'certificateRefs'];
+        const refsPath = [...path, 'certificateRefs'];
         if (mode === 'Terminate' && certificateRefs.length === 0 && !takesIngressCertificates(tls.options))
-          return [{ path: refs, message: 'is required in mode Terminate: name a Secret' }];
+          return [{ path: refsPath, message: 'is required in mode Terminate: name a Secret' }];
         return mode === 'Passthrough' && certificateRefs.length > 0
-          ? [{ path: refs, message: 'does not belong to mode Passthrough, where servers have certificates' }]
+          ? [
+              {
+                path: refsPath,
+                message: 'does not belong to mode Passthrough, where servers have certificates',
+              },
+            ]
           : [];
       }),
   },
   {
     name: 'ListenerRepeated',
-    promise: 'Listener names are unique, and so are the hostnames on each port.',
+    guarantee: 'Listener names are unique, and so are the hostnames on each port.',
     violations: ({ listeners }) =>
       listeners.flatMap((listener, index) => {
-        const earlier = listeners.slice(0, index);
-        const at = ['spec', 'listeners', index];
-        if (earlier.some(({ name }) => name === listener.name))
-          return [{ path: [...at, 'name'], message: `is ${listener.name}, as that of an earlier listener` }];
-        return earlier.some(
+        const earlierListeners = listeners.slice(0, index);
+        const listenerPath = ['spec', 'listeners', index];
+        if (earlierListeners.some(({ name }) => name === listener.name))
+          return [
+            {
+              path: [...listenerPath, 'name'],
+              message: `is ${listener.name}, as that of an earlier listener`,
+            },
+          ];
+        return earlierListeners.some(
           ({ port, hostname, protocol }) =>
             port === listener.port &&
             hostname === listener.hostname &&
@@ -164,7 +177,7 @@ export const gatewayRules: readonly ObjectRule<Pick<GatewaySpec, 'listeners'>>[]
         )
           ? [
               {
-                path: [...at, 'hostname'],
+                path: [...listenerPath, 'hostname'],
                 message: `is that of an earlier listener on port ${listener.port}`,
               },
             ]

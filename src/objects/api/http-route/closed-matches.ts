@@ -15,7 +15,7 @@ const ruleFields: ReadonlySet<string> = new Set([
 ]);
 
 /** Whether a rule, as it was written, has a filter that may authenticate the client. */
-export function isGuarded(rule: unknown): boolean {
+export function hasAuthFilter(rule: unknown): boolean {
   return [rule, ...listAt(rule, 'backendRefs')]
     .flatMap((owner) => listAt(owner, 'filters'))
     .filter(isRecord)
@@ -29,20 +29,20 @@ export function isGuarded(rule: unknown): boolean {
 }
 
 /**
- * Returns the matches to close for an unsupported rule, in the syntax of its kind. A match that is itself unsupported
- * is left out. If the rule is guarded by an authentication filter or source ranges, such a match is widened instead,
- * because the Gateway API forbids any request to bypass such a filter.
- * @param hasRanges whether the route has source ranges, which guard all of its rules
+ * Returns the matches whose requests must get an error because their rule is unsupported, in the syntax of the route's
+ * kind. A match that is itself unsupported is left out. If the rule is protected by an authentication filter or source
+ * ranges, such a match is widened instead, because the Gateway API forbids any request to bypass such a filter.
+ * @param hasRanges whether the route has source ranges, which protect all of its rules
  */
 export function listClosedMatches(kind: RouteKind, rule: unknown, hasRanges = false): readonly unknown[] {
   if (!isRecord(rule)) return [];
-  const hasGuard = hasRanges || isGuarded(rule);
+  const isProtected = hasRanges || hasAuthFilter(rule);
   const isSupported = (match: unknown) => parseRouteRule(kind, { matches: [match] }).ok;
   const writtenMatches = [rule['matches'] ?? []].flat();
   // An unknown field may be a misspelt `matches`, which must not close every path.
   const matchesAllRequests = 'matches' in rule || Object.keys(rule).every((field) => ruleFields.has(field));
-  if (writtenMatches.length === 0) return matchesAllRequests || hasGuard ? [{}] : [];
-  return hasGuard
+  if (writtenMatches.length === 0) return matchesAllRequests || isProtected ? [{}] : [];
+  return isProtected
     ? writtenMatches.map((match) => widen(match, isSupported))
     : writtenMatches.filter(isSupported);
 }
@@ -55,27 +55,31 @@ const type = 'RegularExpression';
  */
 function widen(match: unknown, isSupported: (match: unknown) => boolean): unknown {
   const entries = Object.entries(isRecord(match) ? match : {}).flatMap(([field, value]) => {
-    const fits = (candidate: unknown) => isSupported({ [field]: candidate });
+    const isSupportedValue = (candidate: unknown) => isSupported({ [field]: candidate });
     const candidates = Array.isArray(value)
       ? [
           value
             .filter(isRecord)
             .flatMap(
               (condition) =>
-                [condition, { type, name: condition['name'], value: '.*' }].find((item) => fits([item])) ??
-                [],
+                [condition, { type, name: condition['name'], value: '.*' }].find((item) =>
+                  isSupportedValue([item]),
+                ) ?? [],
             ),
         ]
       : [value, { type, value: `${literalStartOf(value)}.*` }, { type, service: '.*' }];
     return candidates
-      .filter(fits)
+      .filter(isSupportedValue)
       .slice(0, 1)
       .map((candidate) => [field, candidate]);
   });
   return Object.fromEntries(entries);
 }
 
-/** Returns a pattern for text with which every path of an unsupported path match begins. */
+/**
+ * Returns a pattern for the literal text with which every path that an unsupported path match accepts begins, such as
+ * `/api/` for `^/api/(a|b)`. Returns an empty string if there is no such text.
+ */
 function literalStartOf(path: unknown): string {
   const value = isRecord(path) ? path['value'] : path;
   if (typeof value !== 'string') return '';

@@ -34,14 +34,14 @@ const origin = text(
 const headerName = text('the name of a header, or "*"', /^[-\w!#$%&'*+.^`|~]+$/, 256);
 /** The names become one header value, and HAProxy rejects a much longer one. */
 const fitsHeader = (names: readonly string[]) => names.join(', ').length <= 4096;
-const tooLong = 'must have at most 4096 characters in all';
+const tooLongMessage = 'must have at most 4096 characters in all';
 
 export const corsSchema = fields({
   allowOrigins: listOrAll(origin),
   allowCredentials: flag().default(false),
   allowMethods: listOrAll(choice([...methods, '*'])),
-  allowHeaders: listOrAll(headerName).refine(fitsHeader, tooLong),
-  exposeHeaders: list(headerName, 0, maxEntries).refine(fitsHeader, tooLong).default([]),
+  allowHeaders: listOrAll(headerName).refine(fitsHeader, tooLongMessage),
+  exposeHeaders: list(headerName, 0, maxEntries).refine(fitsHeader, tooLongMessage).default([]),
   maxAge: integer(1, 2 ** 31 - 1).default(5),
 });
 

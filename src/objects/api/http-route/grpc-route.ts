@@ -6,7 +6,7 @@ import type { Immutable } from '../schema/immutable.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
 import {
   backendFields,
-  byMatchType,
+  checkByMatchType,
   groupMismatchIssue,
   isGroupOfKind,
   headerFilterSchema,
@@ -16,7 +16,7 @@ import {
   maxRouteListLength,
   routeFields,
   unsupportedFilters,
-  unsupportedInRules,
+  unsupportedRuleFields,
   type HttpRouteMatch,
   type RequestRoute,
 } from './http-route.ts';
@@ -31,8 +31,8 @@ const nameOrPattern = () => freeText('a name or a regular expression', 1024).opt
 
 const matchSchema = fields({
   method: fields({ type: matchType(), service: nameOrPattern(), method: nameOrPattern() })
-    .superRefine(byMatchType('service', serviceName))
-    .superRefine(byMatchType('method', methodName))
+    .superRefine(checkByMatchType('service', serviceName))
+    .superRefine(checkByMatchType('method', methodName))
     .refine(
       ({ service, method }) => service !== undefined || method !== undefined,
       'must have a service or a method',
@@ -63,7 +63,7 @@ function ruleSchema<Backend extends z.ZodType>(backend: Backend) {
       filters: filters(),
       backendRefs: list(backend, 0, maxRouteListLength).default([]),
     },
-    unsupportedInRules,
+    unsupportedRuleFields,
   );
 }
 
@@ -115,6 +115,10 @@ export function asHttpRule<Rule extends { readonly matches: readonly GrpcRouteMa
   };
 }
 
+/**
+ * Converts a method match to a path match. What no exact path or prefix can express goes into `call`, as patterns for
+ * the gRPC service and method.
+ */
 function asHttpMatch(methodMatch: GrpcRouteMatch['method']): Pick<HttpRouteMatch, 'path' | 'call'> {
   const anyPath = { type: 'PathPrefix', value: '/' } as const;
   if (methodMatch === undefined) return { path: anyPath };

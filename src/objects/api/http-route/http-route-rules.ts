@@ -18,7 +18,7 @@ const maxAddedBytes = 8000;
 export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
   {
     name: 'ParentMismatch',
-    promise: 'The group and kind of a parent match.',
+    guarantee: 'The group and kind of a parent match.',
     violations: ({ parentRefs }) =>
       parentRefs.flatMap(({ group, kind }, index) => {
         const expectedGroup = kind === 'VirtualService' ? apiGroup : gatewayApiGroup;
@@ -28,13 +28,13 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
   },
   {
     name: 'FilterMismatch',
-    promise: 'A filter sets only the field of its type.',
-    violations: eachFilterList((filters, at) =>
+    guarantee: 'A filter sets only the field of its type.',
+    violations: eachFilterList((filters, listPath) =>
       filters.flatMap((filter, index) =>
         Object.entries(fieldOfFilter).flatMap(([type, field]) => {
           const isSet = filter[field] !== undefined;
           if (isSet === (type === filter.type)) return [];
-          const path = [...at, index, field];
+          const path = [...listPath, index, field];
           return isSet
             ? [{ path, message: `does not belong to a filter of type ${filter.type}` }]
             : [{ path, message: `is required in a filter of type ${type}` }];
@@ -44,24 +44,24 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
   },
   {
     name: 'FilterRepeated',
-    promise: 'A list has at most one filter of each type.',
-    violations: eachFilterList((filters, at) =>
+    guarantee: 'A list has at most one filter of each type.',
+    violations: eachFilterList((filters, listPath) =>
       filters.flatMap(({ type }, index) =>
         filters.findIndex((other) => other.type === type) === index
           ? []
-          : [{ path: [...at, index, 'type'], message: `is ${type}, which this list has already` }],
+          : [{ path: [...listPath, index, 'type'], message: `is ${type}, which this list has already` }],
       ),
     ),
   },
   {
     name: 'FilterRepeated',
-    promise: 'A request passes at most one CORS filter.',
+    guarantee: 'A request passes at most one CORS filter.',
     violations: ({ rules }) =>
-      rules.flatMap(({ filters, backendRefs }, rule) =>
+      rules.flatMap(({ filters, backendRefs }, ruleIndex) =>
         hasCors({ filters }) && backendRefs.some(hasCors)
           ? [
               {
-                path: ['spec', 'rules', rule],
+                path: ['spec', 'rules', ruleIndex],
                 message: 'has a CORS filter both for itself and for a backend; keep one',
               },
             ]
@@ -70,26 +70,26 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
   },
   {
     name: 'HeadersTooLong',
-    promise: 'The headers that a rule adds fit into every request and response.',
+    guarantee: 'The headers that a rule adds fit into every request and response.',
     violations: ({ rules }) =>
-      rules.flatMap(({ filters, backendRefs }, rule) =>
+      rules.flatMap(({ filters, backendRefs }, ruleIndex) =>
         (['requestHeaderModifier', 'responseHeaderModifier'] as const).flatMap((field) => {
           const addedBy = (list: readonly HttpRouteFilter[]) =>
             list.reduce((sum, filter) => sum + countAddedBytes(filter, field), 0);
           const bytes = addedBy(filters) + Math.max(0, ...backendRefs.map((ref) => addedBy(ref.filters)));
           const message = `adds ${bytes} bytes by ${field}, and the L7 switch allows ${maxAddedBytes}`;
-          return bytes > maxAddedBytes ? [{ path: ['spec', 'rules', rule], message }] : [];
+          return bytes > maxAddedBytes ? [{ path: ['spec', 'rules', ruleIndex], message }] : [];
         }),
       ),
   },
   {
     name: 'RedirectConflict',
-    promise: 'A rule that redirects has no backends and no rewrite.',
+    guarantee: 'A rule that redirects has no backends and no rewrite.',
     violations: ({ rules }) =>
-      rules.flatMap(({ filters, backendRefs }, rule) => {
-        const redirect = filters.findIndex(({ type }) => type === 'RequestRedirect');
-        if (redirect < 0) return [];
-        const path = ['spec', 'rules', rule, 'filters', redirect];
+      rules.flatMap(({ filters, backendRefs }, ruleIndex) => {
+        const redirectIndex = filters.findIndex(({ type }) => type === 'RequestRedirect');
+        if (redirectIndex < 0) return [];
+        const path = ['spec', 'rules', ruleIndex, 'filters', redirectIndex];
         if (backendRefs.length > 0)
           return [{ path, message: 'cannot be combined with backendRefs: the client is sent elsewhere' }];
         return filters.some(({ type }) => type === 'URLRewrite')
@@ -99,15 +99,15 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
   },
   {
     name: 'RedirectOfBackend',
-    promise: 'A redirect is valid only on a rule, not on a backend.',
+    guarantee: 'A redirect is valid only on a rule, not on a backend.',
     violations: ({ rules }) =>
-      rules.flatMap(({ backendRefs }, rule) =>
-        backendRefs.flatMap(({ filters }, backend) =>
+      rules.flatMap(({ backendRefs }, ruleIndex) =>
+        backendRefs.flatMap(({ filters }, backendIndex) =>
           filters.flatMap(({ type }, index) =>
             type === 'RequestRedirect'
               ? [
                   {
-                    path: ['spec', 'rules', rule, 'backendRefs', backend, 'filters', index, 'type'],
+                    path: ['spec', 'rules', ruleIndex, 'backendRefs', backendIndex, 'filters', index, 'type'],
                     message: 'cannot be RequestRedirect here: write it in the filters of the rule',
                   },
                 ]
@@ -118,10 +118,11 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
   },
   {
     name: 'PrefixNeedsPrefix',
-    promise: 'ReplacePrefixMatch requires that all matches of the rule use PathPrefix.',
+    guarantee: 'ReplacePrefixMatch requires that all matches of the rule use PathPrefix.',
     violations: (spec) =>
-      eachFilterList((filters, at) => {
-        const rule = spec.rules[Number(at[2])];
+      eachFilterList((filters, listPath) => {
+        // The path of a filter list begins with `spec`, `rules` and the index of its rule.
+        const rule = spec.rules[Number(listPath[2])];
         const isAllPrefix = rule?.matches.every(({ path }) => path.type === 'PathPrefix') ?? true;
         if (isAllPrefix) return [];
         return filters.flatMap(({ requestRedirect, urlRewrite }, index) => {
@@ -130,7 +131,7 @@ export const httpRouteRules: readonly ObjectRule<CheckedSpec>[] = [
           return change?.type === 'ReplacePrefixMatch'
             ? [
                 {
-                  path: [...at, index, field, 'path', 'type'],
+                  path: [...listPath, index, field, 'path', 'type'],
                   message: 'cannot be ReplacePrefixMatch: a match of this rule has no PathPrefix',
                 },
               ]
@@ -156,13 +157,13 @@ function countAddedBytes(
 
 /** Applies `validate` to the filters of each rule and of each backend. */
 function eachFilterList(
-  validate: (filters: readonly HttpRouteFilter[], at: FieldPath) => readonly FieldError[],
+  validate: (filters: readonly HttpRouteFilter[], listPath: FieldPath) => readonly FieldError[],
 ): (spec: CheckedSpec) => readonly FieldError[] {
   return ({ rules }) =>
-    rules.flatMap(({ filters, backendRefs }, rule) => [
-      ...validate(filters, ['spec', 'rules', rule, 'filters']),
+    rules.flatMap(({ filters, backendRefs }, ruleIndex) => [
+      ...validate(filters, ['spec', 'rules', ruleIndex, 'filters']),
       ...backendRefs.flatMap((backend, index) =>
-        validate(backend.filters, ['spec', 'rules', rule, 'backendRefs', index, 'filters']),
+        validate(backend.filters, ['spec', 'rules', ruleIndex, 'backendRefs', index, 'filters']),
       ),
     ]);
 }

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { gatewayApiGroup, type gatewayApiVersion } from '../gateway/gateway.ts';
 import { anyHostName, preciseHostName } from '../gateway/host-names.ts';
-import type { IngressActions, MatchPlacement } from './ingress-rule.ts';
+import type { IngressActions, MatchPrecedence } from './ingress-rule.ts';
 import { choice, fields, integer, label, list, objectName, text, freeText } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { apiGroup, type NamespacedMetadata } from '../schema/metadata.ts';
@@ -12,9 +12,15 @@ import { findPatternProblem } from './pattern.ts';
 export const maxRouteListLength = 16;
 const maxMatches = 64;
 
-/** The Gateway API allows more characters, but no program uses them, and they are special in configuration files. */
+/**
+ * The name of a header or query parameter. The Gateway API allows more characters, but no program uses them, and they
+ * are special in configuration files.
+ */
 const fieldName = () => text('a name of letters, digits, "-", "_" and "."', /^[A-Za-z0-9_.-]+$/, 256);
-/** Control characters could terminate a line in a request or in the configuration. */
+/**
+ * The value of a header or query parameter. Control characters could terminate a line in a request or in HAProxy's
+ * configuration.
+ */
 const fieldValue = (maxLength: number) =>
   text(`1 to ${maxLength} characters without control characters`, /^[^\p{Cc}]+$/u, maxLength);
 
@@ -28,8 +34,8 @@ function path() {
   );
 }
 
-export function isRoutePath(written: string): boolean {
-  return written.length <= 1024 && pathCharacters.test(written) && !forbiddenInPaths.test(written);
+export function isRoutePath(value: string): boolean {
+  return value.length <= 1024 && pathCharacters.test(value) && !forbiddenInPaths.test(value);
 }
 
 export const matchType = () => choice(['Exact', 'RegularExpression']).default('Exact');
@@ -38,7 +44,7 @@ export const matchType = () => choice(['Exact', 'RegularExpression']).default('E
  * Checks a field of a match by its `type`: as a regular expression, or else by a schema.
  * @returns a function for `superRefine`
  */
-export function byMatchType<Field extends string>(field: Field, literal: z.ZodType) {
+export function checkByMatchType<Field extends string>(field: Field, literalSchema: z.ZodType) {
   return (
     match: { readonly type: string } & { readonly [Key in Field]?: string | undefined },
     context: z.RefinementCtx,
@@ -48,7 +54,7 @@ export function byMatchType<Field extends string>(field: Field, literal: z.ZodTy
     const message =
       match.type === 'RegularExpression'
         ? findPatternProblem(value)
-        : literal.safeParse(value).error?.issues[0]?.message;
+        : literalSchema.safeParse(value).error?.issues[0]?.message;
     if (message !== undefined) context.addIssue({ code: 'custom', path: [field], message });
   };
 }
@@ -56,7 +62,7 @@ export function byMatchType<Field extends string>(field: Field, literal: z.ZodTy
 const valueMatches = (maxLength: number) =>
   list(
     fields({ type: matchType(), name: fieldName(), value: fieldValue(maxLength) }).superRefine(
-      byMatchType('value', z.string()),
+      checkByMatchType('value', z.string()),
     ),
     0,
     maxRouteListLength,
@@ -75,14 +81,14 @@ const matchSchema = fields({
     type: choice(['Exact', 'PathPrefix', 'RegularExpression']).default('PathPrefix'),
     value: freeText('a path or a regular expression', 1024).default('/'),
   })
-    .superRefine(byMatchType('value', path()))
+    .superRefine(checkByMatchType('value', path()))
     .prefault({}),
   headers: headerMatches(),
   queryParams: valueMatches(1024),
   method: choice(methods).optional(),
 });
 
-export const countBytes = (written: string) => new TextEncoder().encode(written).length;
+export const countBytes = (value: string) => new TextEncoder().encode(value).length;
 
 /** Routes share connections, so no route may change the headers that delimit a message. */
 const modifiableHeaderName = () =>
@@ -105,16 +111,17 @@ export const headerFilterSchema = fields({
 const pathChangeSchema = z.discriminatedUnion(
   'type',
   [
-    fields({ type: z.literal('ReplaceFullPath'), replaceFullPath: replacement() }),
-    fields({ type: z.literal('ReplacePrefixMatch'), replacePrefixMatch: replacement() }),
+    fields({ type: z.literal('ReplaceFullPath'), replaceFullPath: replacementPath() }),
+    fields({ type: z.literal('ReplacePrefixMatch'), replacePrefixMatch: replacementPath() }),
   ],
   { error: () => 'must have a type, ReplaceFullPath or ReplacePrefixMatch, and the field of that name' },
 );
 
-function replacement() {
+function replacementPath() {
   return text('a path', /^(?:[-A-Za-z0-9/._~!$&'()*+,;=:@]|%[0-9a-fA-F]{2})*$/, 1024);
 }
 
+/** The error messages for filter fields of the Gateway API that the L7 switch does not support. */
 export const unsupportedFilters = {
   requestMirror: 'is not a field here: the L7 switch does not mirror requests',
   extensionRef: 'is not a field here: the L7 switch has no extension filters',
@@ -153,7 +160,7 @@ const externalAuthSchema = fields(
     protocol: z.literal('HTTP', { error: () => 'must be HTTP: the L7 switch does not authorize by gRPC' }),
     backendRef: fields(targetFields).refine(isGroupOfKind, groupMismatchIssue),
     http: fields({
-      path: replacement().default(''),
+      path: replacementPath().default(''),
       allowedHeaders: list(fieldName(), 0, 64).default([]),
       allowedResponseHeaders: list(modifiableHeaderName(), 0, 64).default([]),
     }).prefault({}),
@@ -221,7 +228,8 @@ const filterSchema = fields(
       path: pathChangeSchema.optional(),
     }).optional(),
     cors: (corsSchema as z.ZodType<CorsSettings>).optional(),
-    // A transform would hide the defaults of the enclosing lists from the JSON schema.
+    // The type gains `subrequest` by a cast, because a zod transform would hide the defaults of the enclosing lists
+    // from the JSON schema.
     externalAuth: (
       externalAuthSchema as z.ZodType<z.output<typeof externalAuthSchema> & { subrequest?: AuthSubrequest }>
     ).optional(),
@@ -248,7 +256,8 @@ const retrySchema = fields({
     .optional(),
 });
 
-export const unsupportedInRules = {
+/** The error messages for rule fields of the Gateway API that the L7 switch does not support. */
+export const unsupportedRuleFields = {
   sessionPersistence: 'is not a field here: it is an experiment of the Gateway API',
 };
 
@@ -262,7 +271,7 @@ function ruleSchema<Backend extends z.ZodType>(backend: Backend) {
       timeouts: fields({ request: duration().optional(), backendRequest: duration().optional() }).optional(),
       retry: retrySchema.optional(),
     },
-    unsupportedInRules,
+    unsupportedRuleFields,
   );
 }
 
@@ -306,11 +315,11 @@ export const httpRouteSpecSchema = fields({
 export type HttpRouteSpec = Immutable<z.output<typeof httpRouteSpecSchema>>;
 export type HttpRouteRule = Omit<Immutable<z.output<typeof httpRuleSchema>>, 'matches'> & {
   readonly matches: readonly HttpRouteMatch[];
-  /** Set for each rule of an Ingress. */
+  /** What the annotations of an Ingress do to a request. Only rules that are translated from an Ingress have it. */
   readonly actions?: IngressActions;
 };
 export type HttpRouteMatch = Immutable<z.output<typeof matchSchema>> &
-  MatchPlacement & {
+  MatchPrecedence & {
     /** Regular expressions for the service and method of a gRPC call, where the path cannot express them. */
     readonly call?: { readonly service?: string | undefined; readonly method?: string | undefined };
   };

@@ -1,10 +1,10 @@
 /**
  * Extra fields for the route rules that are translated from Ingresses, to express what an HTTPRoute cannot. No user
- * writes them. `MatchPlacement` sets the precedence of a match among those of its host.
+ * writes them. `MatchPrecedence` sets the precedence of a match among those of its host.
  */
 import type { Cidr } from '#base';
 
-export interface MatchPlacement {
+export interface MatchPrecedence {
   /** The matches of the Ingresses of one host are tried by descending rank, whatever their types. */
   readonly rank?: number;
   /** Against other matches, this match counts as a path prefix of this length. Infinity also outranks exact paths. */
@@ -14,8 +14,9 @@ export interface MatchPlacement {
   /** Whether a request may also match with its path in lower case. */
   readonly ignoresCase?: boolean;
   /**
-   * The matches of a host are ordered twice: by rank, as nginx does, and by path length. A request is protected if
-   * either order says so. If this is set, the match takes part in only one of the orders.
+   * The matches of a host are ordered twice: by rank, as nginx does, and by path length. A request must pass
+   * authentication or source ranges if its first match in either order requires that. If this field is set, the match
+   * takes part in only one of the orders.
    */
   readonly onlyBy?: 'Rank' | 'Length';
 }
@@ -25,6 +26,7 @@ export interface MatchPlacement {
  * `$9` for the groups of `pattern`.
  */
 export interface IngressActions {
+  /** A regular expression for the path, whose groups the templates can use. */
   readonly pattern?: string;
   /** A template for the path and, after a `?`, for parameters that precede the client's. */
   readonly rewrite?: string;
@@ -54,7 +56,7 @@ export interface RequestRate {
   readonly burst: number;
 }
 
-/** Which requests of a rule go to its second backend. */
+/** Which requests of a rule go to its second backend, that of a canary Ingress as in ingress-nginx. */
 export interface Canary {
   /** The canary Ingress, as `namespace/name`. */
   readonly ingress: string;
@@ -92,7 +94,10 @@ export type TemplateVariable = (typeof templateVariables)[number];
 export type TemplatePart =
   { readonly text: string } | { readonly group: number } | { readonly variable: TemplateVariable };
 
-/** Returns undefined if the text has an unknown variable, or does not fit into a URL. */
+/**
+ * Splits a template into text, group references and variables. Returns undefined if it has an unknown variable, or does
+ * not fit into a URL.
+ */
 export function parseTemplate(template: string): readonly TemplatePart[] | undefined {
   const parts = (template.match(/\$\d|\$\w*|[^$]+/g) ?? []).map((text): TemplatePart | undefined => {
     if (!text.startsWith('$')) return { text };

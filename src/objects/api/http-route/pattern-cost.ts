@@ -9,7 +9,10 @@
  */
 import { anyByte, PatternError, type ByteSet, type PatternNode } from './pattern-syntax.ts';
 
-/** A step consumes one byte of its set, or, without a set, chooses among its successors. */
+/**
+ * A state of the automaton for a pattern. It consumes one byte of its set, or, without a set, chooses among its
+ * successors.
+ */
 interface Step {
   readonly id: number;
   readonly set: ByteSet | undefined;
@@ -30,19 +33,20 @@ export function measurePattern(pattern: PatternNode): number {
   let totalVisits = 0;
   let maxCost = 0;
   const pathSets = new Map<string, readonly Step[]>();
-  const advance = (pending: Step[]): void => {
+  // Follows all choices from the given steps up to those that consume a byte, and records these as one set of paths.
+  const recordPathSet = (pendingSteps: Step[]): void => {
     const paths: Step[] = [];
     // The loop also visits the steps that it appends.
-    for (const step of pending) {
-      if (step.set === undefined) pending.push(...step.next);
+    for (const step of pendingSteps) {
+      if (step.set === undefined) pendingSteps.push(...step.next);
       else paths.push(step);
-      if (pending.length > maxStepsPerByte)
+      if (pendingSteps.length > maxStepsPerByte)
         throw new PatternError(
           `can take over ${maxStepsPerByte} steps for each byte; use fewer alternatives, or replace ".*" by a class that excludes what follows it, such as [^/]*`,
         );
     }
-    maxCost = Math.max(maxCost, pending.length);
-    totalVisits += pending.length;
+    maxCost = Math.max(maxCost, pendingSteps.length);
+    totalVisits += pendingSteps.length;
     if (totalVisits > maxVisits)
       throw new PatternError(
         'is too complex; replace ".*" by a class that excludes what follows it, or split it',
@@ -55,10 +59,10 @@ export function measurePattern(pattern: PatternNode): number {
       paths,
     );
   };
-  advance([linkSteps(pattern)]);
+  recordPathSet([linkSteps(pattern)]);
   for (const paths of pathSets.values())
     for (const bytes of partition(paths))
-      advance(paths.flatMap(({ set = 0n, next }) => ((set & bytes) === 0n ? [] : next)));
+      recordPathSet(paths.flatMap(({ set = 0n, next }) => ((set & bytes) === 0n ? [] : next)));
   return maxCost;
 }
 
@@ -70,7 +74,7 @@ function partition(paths: readonly Step[]): readonly ByteSet[] {
   return parts;
 }
 
-/** Returns the first step of a pattern. */
+/** Builds the graph of steps for a pattern, and returns its first step. */
 function linkSteps(pattern: PatternNode): Step {
   let count = 0;
   const add = (next: Step[], set?: ByteSet): Step => {

@@ -24,6 +24,7 @@ export type PatternNode =
 export class PatternError extends Error {}
 
 export const anyByte: ByteSet = (1n << 256n) - 1n;
+/** The highest number in a quantifier such as `{0,8}`. */
 const maxCount = 255;
 const maxDepth = 16;
 
@@ -46,7 +47,7 @@ export function parsePattern(pattern: string): PatternNode {
 
 class PatternParser {
   #rest: string;
-  #groups = 0;
+  #groupCount = 0;
   readonly #ignoresCase: boolean;
 
   constructor(pattern: string) {
@@ -55,27 +56,27 @@ class PatternParser {
   }
 
   parse(): PatternNode {
-    const whole = this.#alternatives(0);
+    const whole = this.#parseAlternatives(0);
     if (this.#rest !== '') throw new PatternError('has a ")" without "("');
     return whole;
   }
 
-  #alternatives(depth: number): PatternNode & { kind: 'group' } {
+  #parseAlternatives(depth: number): PatternNode & { kind: 'group' } {
     if (depth > maxDepth) throw new PatternError(`nests more than ${maxDepth} groups`);
     const alternatives: PatternNode[][] = [];
     do {
       const sequence: PatternNode[] = [];
-      while (/^[^|)]/.test(this.#rest)) sequence.push(this.#repeat(this.#atom(depth)));
+      while (/^[^|)]/.test(this.#rest)) sequence.push(this.#parseQuantifier(this.#parseAtom(depth)));
       alternatives.push(sequence);
     } while (this.#take(/^\|/));
     return { kind: 'group', alternatives };
   }
 
-  #atom(depth: number): PatternNode {
-    const [opening] = this.#take(/^\((?:\?:|\?P?<\w+>|(?!\?))/) ?? [];
-    if (opening !== undefined) {
-      const capture = opening !== '(?:' && { number: ++this.#groups };
-      const group = this.#alternatives(depth + 1);
+  #parseAtom(depth: number): PatternNode {
+    const [groupOpener] = this.#take(/^\((?:\?:|\?P?<\w+>|(?!\?))/) ?? [];
+    if (groupOpener !== undefined) {
+      const capture = groupOpener !== '(?:' && { number: ++this.#groupCount };
+      const group = this.#parseAlternatives(depth + 1);
       if (!this.#take(/^\)/)) throw new PatternError('has a "(" without ")"');
       return { ...group, ...capture };
     }
@@ -90,19 +91,19 @@ class PatternParser {
     if (this.#take(/^\^/)) return { kind: 'start' };
     if (this.#take(/^\$/)) return { kind: 'end' };
     if (this.#take(/^\./)) return { kind: 'byte', set: anyByte };
-    if (this.#take(/^\[/)) return { kind: 'byte', set: this.#class() };
-    return { kind: 'byte', set: this.#namedClass() ?? this.#foldCase(range(this.#character())) };
+    if (this.#take(/^\[/)) return { kind: 'byte', set: this.#parseClass() };
+    return { kind: 'byte', set: this.#parseNamedClass() ?? this.#foldCase(range(this.#parseCharacter())) };
   }
 
-  #repeat(item: PatternNode): PatternNode {
+  #parseQuantifier(item: PatternNode): PatternNode {
     if (item.kind === 'start' || item.kind === 'end') return item;
     // A pattern must match the whole value, so a lazy quantifier changes only what groups capture.
     const found = this.#take(/^(?:([*+?])|\{(\d+)(,(\d*))?\})(\?)?/);
     if (found === undefined) return item;
-    const [, sign, first, comma, last, lazy] = found;
-    const min = Number(first ?? sign === '+');
+    const [, sign, minText, comma, maxText, lazy] = found;
+    const min = Number(minText ?? sign === '+');
     const max =
-      sign === '?' ? 1 : sign !== undefined || last === '' ? Infinity : Number(comma ? last : first);
+      sign === '?' ? 1 : sign !== undefined || maxText === '' ? Infinity : Number(comma ? maxText : minText);
     if (max === 0 || min > max || (max === Infinity ? min : max) > maxCount)
       throw new PatternError(
         `has the count ${found[0]}; counts must ascend, and end between 1 and ${maxCount}`,
@@ -115,32 +116,32 @@ class PatternParser {
     return { kind: 'repeat', item, min, max, isLazy: lazy !== undefined };
   }
 
-  #class(): ByteSet {
+  #parseClass(): ByteSet {
     const isNegated = this.#take(/^\^/) !== undefined;
     let set = 0n;
     do {
       if (this.#rest.startsWith('[:'))
         throw new PatternError('has a POSIX class; write ranges such as [a-z]');
-      set |= this.#namedClass() ?? this.#foldCase(this.#range());
+      set |= this.#parseNamedClass() ?? this.#foldCase(this.#parseRange());
     } while (!this.#take(/^\]/));
     if (isNegated && set === anyByte) throw new PatternError('has a class that matches nothing');
     return isNegated ? anyByte ^ set : set;
   }
 
-  #range(): ByteSet {
-    const first = this.#character();
-    const last = this.#take(/^-(?!\])/) ? this.#character() : first;
+  #parseRange(): ByteSet {
+    const first = this.#parseCharacter();
+    const last = this.#take(/^-(?!\])/) ? this.#parseCharacter() : first;
     if (last < first) throw new PatternError(`has the range ${first}-${last}, which descends`);
     return range(first, last);
   }
 
-  #namedClass(): ByteSet | undefined {
+  #parseNamedClass(): ByteSet | undefined {
     const [, letter = ''] = this.#take(/^\\([dwsDWS])/) ?? [];
     const set = classes[letter.toLowerCase()];
     return set === undefined || letter in classes ? set : anyByte ^ set;
   }
 
-  #character(): string {
+  #parseCharacter(): string {
     const found = this.#take(/^(?:\\x([0-7][0-9A-Fa-f])|\\([^A-Za-z0-9])|[^\\])/);
     if (found === undefined)
       throw new PatternError(
@@ -148,8 +149,8 @@ class PatternParser {
           ? 'has a "[" without "]"'
           : `has "${this.#rest.slice(0, 2)}"; a backslash goes only before punctuation, d, w, s, D, W, S, or x00 to x7F`,
       );
-    const [plain, code, escaped] = found;
-    return code === undefined ? (escaped ?? plain) : String.fromCharCode(Number.parseInt(code, 16));
+    const [matchedText, code, escaped] = found;
+    return code === undefined ? (escaped ?? matchedText) : String.fromCharCode(Number.parseInt(code, 16));
   }
 
   #foldCase(set: ByteSet): ByteSet {

@@ -15,8 +15,8 @@ export interface RoutePattern {
 
 const maxLength = 1024;
 /** A cache, because the L7 switch needs all patterns whenever it translates the routes, and they seldom change. */
-const compiled = new Map<string, RoutePattern | PatternError>();
-const maxCompiled = 20_000;
+const compiledPatterns = new Map<string, RoutePattern | PatternError>();
+const maxCachedPatterns = 20_000;
 
 /** Returns the end of a sentence that says why the pattern is not supported, or undefined if it is. */
 export function findPatternProblem(pattern: string): string | undefined {
@@ -32,8 +32,8 @@ export function compilePattern(pattern: string): RoutePattern {
 }
 
 /**
- * Like `findPatternProblem`, for a pattern that is passed to `captureGroup`. It also checks the length, because HAProxy
- * limits the arguments of a converter.
+ * Like `findPatternProblem`, for a pattern that is passed to `captureGroup`. It also checks the length, because the
+ * result becomes an argument of an HAProxy converter, whose size is limited.
  */
 export function findCaptureProblem(pattern: string): string | undefined {
   return (
@@ -51,7 +51,7 @@ export function captureGroup(pattern: string, group: number): string {
 
 function tryCompile(pattern: string): RoutePattern | PatternError {
   if (pattern.length > maxLength) return new PatternError(`has more than ${maxLength} characters`);
-  const cached = compiled.get(pattern);
+  const cached = compiledPatterns.get(pattern);
   if (cached !== undefined) return cached;
   let result: RoutePattern | PatternError;
   try {
@@ -62,14 +62,15 @@ function tryCompile(pattern: string): RoutePattern | PatternError {
     if (!(error instanceof PatternError)) throw error;
     result = error;
   }
-  if (compiled.size >= maxCompiled) compiled.clear();
-  compiled.set(pattern, result);
+  if (compiledPatterns.size >= maxCachedPatterns) compiledPatterns.clear();
+  compiledPatterns.set(pattern, result);
   return result;
 }
 
 /** In PCRE2, `$` would also match before a final line feed, which a decoded query value can have. */
 const endAnchor = String.raw`(?![\s\S])`;
 
+/** Writes a parsed pattern as a regular expression. Only the group with the number `capturedGroup` captures. */
 function format(node: PatternNode, capturedGroup = 0): string {
   switch (node.kind) {
     case 'byte':

@@ -15,21 +15,21 @@ const maxRanges = 1000;
 
 /**
  * Parses the value of an annotation with source ranges.
- * @param written addresses and networks, separated by commas
+ * @param annotationValue addresses and networks, separated by commas
  * @param annotation the name of the annotation, for the message
  */
-export function parseSourceRanges(written: string, annotation = routeRangesAnnotation): SourceRanges {
-  const invalid = (why: string): SourceRanges => ({
+export function parseSourceRanges(annotationValue: string, annotation = routeRangesAnnotation): SourceRanges {
+  const invalidResult = (why: string): SourceRanges => ({
     cidrs: [],
     problem: `The annotation ${annotation} is invalid, so all clients are refused: ${why}`,
   });
-  const items = written.split(/[\s,]+/).filter((item) => item !== '');
+  const items = annotationValue.split(/[\s,]+/).filter((item) => item !== '');
   if (items.length === 0 || items.length > maxRanges)
-    return invalid(`it must list 1 to ${maxRanges} networks, such as 192.0.2.0/24.`);
+    return invalidResult(`it must list 1 to ${maxRanges} networks, such as 192.0.2.0/24.`);
   try {
     return { cidrs: items.map((item) => parseCidr(item.slice(0, 64))) };
   } catch (error) {
     if (!isLvsError(error, 'LVS_ADDRESS_INVALID')) throw error;
-    return invalid(error.message);
+    return invalidResult(error.message);
   }
 }

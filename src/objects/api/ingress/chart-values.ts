@@ -3,21 +3,23 @@ import type * as z from 'zod';
 import { parseWith, type ParseResult } from '../schema/collect-problems.ts';
 import { fields, flag, integer, lenientFields, list, text, textMap, freeText } from '../schema/fields.ts';
 
-const reference = text('NAMESPACE/NAME', /^(?:[a-z0-9-]+\/[a-z0-9.-]+)?$/, 317);
+const namespacedName = text('NAMESPACE/NAME', /^(?:[a-z0-9-]+\/[a-z0-9.-]+)?$/, 317);
 const name = freeText('a name', 317);
 
-const pool = lenientFields({ announce: lenientFields({ node: lenientFields({}).nullish() }).nullish() });
+const poolSchema = lenientFields({
+  announce: lenientFields({ node: lenientFields({}).nullish() }).nullish(),
+});
 
 const schema = lenientFields({
-  addressPools: textMap(name, pool.nullish(), 10_000).nullish().catch(undefined),
+  addressPools: textMap(name, poolSchema.nullish(), 10_000).nullish().catch(undefined),
   ingress: fields({
     enabled: flag().nullish(),
     className: name.nullish(),
     default: flag().nullish(),
-    gateway: reference.nullish(),
+    gateway: namespacedName.nullish(),
     gatewayAnnotations: textMap(name, text('text', /^/, 262_144), 1000).nullish(),
-    defaultCertificate: reference.nullish(),
-    loginServices: list(reference, 0, 10_000).nullish(),
+    defaultCertificate: namespacedName.nullish(),
+    loginServices: list(namespacedName, 0, 10_000).nullish(),
     allowSharedHosts: flag().nullish(),
     allowUnverifiedBackends: flag().nullish(),
     enforceLimits: flag().nullish(),

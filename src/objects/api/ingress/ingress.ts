@@ -1,6 +1,6 @@
 /**
- * A folder may hold Ingresses for other controllers, and must not be rejected for them. So the spec is validated only
- * when an IngressClass of ours selects the Ingress.
+ * Ingresses and IngressClasses in manifest files. A folder of manifests may hold Ingresses for other controllers, and
+ * must not be rejected for them. So the spec is validated only when an IngressClass of ours selects the Ingress.
  */
 import * as z from 'zod';
 import { isRecord } from '#base';
@@ -17,7 +17,7 @@ export interface IngressResource {
   readonly kind: 'Ingress';
   readonly metadata: NamespacedMetadata;
   readonly spec: unknown;
-  /** Set if it replaces a rejected Ingress, so that its requests fail. */
+  /** Set on a generated Ingress that takes the place of a rejected one, and whose requests all fail. */
   readonly isStandIn?: true;
 }
 

@@ -34,7 +34,10 @@ const serverFields: readonly {
   },
   { name: 'backup', isSet: ({ backup }) => backup === true, cel: 'has(self.backup) && self.backup' },
 ];
-/** The L7 switch opens its own connections to servers, so these packet forwarding fields do not apply to it. */
+/**
+ * These fields concern only directors, which forward packets. The L7 switch opens its own connections to servers, so
+ * they do not apply to it.
+ */
 const directorFields = serverFields.filter(({ name }) =>
   ['forwarding', 'upperThreshold', 'backup'].includes(name),
 );
@@ -54,13 +57,13 @@ const virtualPortCel = (port: string): string =>
 export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   {
     name: 'OneSource',
-    promise: 'Exactly one of addresses, podSelector, serviceRef and refuse is set.',
+    guarantee: 'Exactly one of addresses, podSelector, serviceRef and refuse is set.',
     violations: sourceViolations,
     cel: sourceCel,
   },
   {
     name: 'RefuseAlone',
-    promise: 'refuse cannot be combined with ports, forwarding, healthCheck, thresholds or backup.',
+    guarantee: 'refuse cannot be combined with ports, forwarding, healthCheck, thresholds or backup.',
     violations: (spec) =>
       spec.refuse === undefined
         ? []
@@ -77,7 +80,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'NeedsVirtualService',
-    promise: 'forwarding, thresholds and backup require a virtualServiceRef.',
+    guarantee: 'forwarding, thresholds and backup require a virtualServiceRef.',
     violations: (spec) =>
       spec.virtualServiceRef !== undefined
         ? []
@@ -94,7 +97,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'TargetPortTwice',
-    promise: 'serviceRef.port and ports are mutually exclusive.',
+    guarantee: 'serviceRef.port and ports are mutually exclusive.',
     violations: ({ serviceRef, ports }) =>
       serviceRef?.port === undefined || ports.length === 0
         ? []
@@ -111,7 +114,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'ContainerPortsMisplaced',
-    promise: 'containerPorts requires podSelector, and cannot be combined with ports.',
+    guarantee: 'containerPorts requires podSelector, and cannot be combined with ports.',
     violations: ({ containerPorts, podSelector, ports }) => {
       if (containerPorts === undefined) return [];
       const path = ['spec', 'containerPorts'];
@@ -128,7 +131,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'DuplicateVirtualPort',
-    promise: 'Each virtual port has at most one container port.',
+    guarantee: 'Each virtual port has at most one container port.',
     violations: ({ containerPorts = [] }) =>
       duplicateViolations(containerPorts, ({ name, virtualPort = name }) => virtualPort, [
         'spec',
@@ -144,13 +147,13 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'SelectorValues',
-    promise: selectorRuleSummary,
+    guarantee: selectorRuleSummary,
     violations: ({ podSelector }) => selectorViolations(podSelector, ['spec', 'podSelector']),
     cel: selectorCel(['spec', 'podSelector']),
   },
   {
     name: 'DuplicateAddress',
-    promise: 'Addresses are unique.',
+    guarantee: 'Addresses are unique.',
     violations: ({ addresses = [] }) => duplicateViolations(addresses, (ip) => ip, ['spec', 'addresses']),
     cel: [],
     beyondApiServer: duplicateSpellingNote,
@@ -160,7 +163,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   ),
   {
     name: 'ThresholdOrder',
-    promise: 'lowerThreshold is at most upperThreshold.',
+    guarantee: 'lowerThreshold is at most upperThreshold.',
     violations: ({ upperThreshold, lowerThreshold }) => {
       const path = ['spec', 'lowerThreshold'];
       if (lowerThreshold === 0) return [];
@@ -200,7 +203,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'TunnelMismatch',
-    promise:
+    guarantee:
       'tunnel requires method TUN. Only GUE has a port and requires one. The type must support the checksum.',
     violations: ({ forwarding }) =>
       forwarding === undefined ? [] : tunnelViolations(forwarding, ['spec', 'forwarding']),
@@ -208,7 +211,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   },
   {
     name: 'HealthCheckInvalid',
-    promise: healthCheckRuleSummary,
+    guarantee: healthCheckRuleSummary,
     violations: ({ healthCheck }) =>
       healthCheck === undefined ? [] : healthCheckViolations(healthCheck, ['spec', 'healthCheck']),
     cel: healthCheckCel(['spec', 'healthCheck']),

@@ -13,7 +13,7 @@ const drainingOnlyMessage = 'applies to phase Draining only; remove it';
 export const realServerSliceRules: readonly ResourceRule<RealServerSliceSpec>[] = [
   {
     name: 'DuplicateEndpoint',
-    promise: 'Addresses are unique.',
+    guarantee: 'Addresses are unique.',
     violations: ({ endpoints }) =>
       duplicateViolations(endpoints, ({ address }) => address, ['spec', 'endpoints'], 'address'),
     cel: [],
@@ -21,7 +21,7 @@ export const realServerSliceRules: readonly ResourceRule<RealServerSliceSpec>[] 
   },
   {
     name: 'OnlyWhileDraining',
-    promise: 'deadline and lastResort are valid only for a draining endpoint.',
+    guarantee: 'deadline and lastResort are valid only for a draining endpoint.',
     violations: ({ endpoints }) =>
       endpoints.flatMap((endpoint, index) =>
         drainingOnlyFields

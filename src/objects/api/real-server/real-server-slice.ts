@@ -23,8 +23,8 @@ export const maxSliceEndpoints = 100;
 export const virtualServiceLabel = 'networking.lvs-operator.io/virtual-service';
 
 /**
- * The highest weight that ipvsadm accepts. Advised weights have a mean of 100, but very unequal servers are far from
- * it.
+ * The highest weight that ipvsadm accepts. Advised weights, which are computed from load, have a mean of 100, but those
+ * of very unequal servers are far from that mean.
  */
 export const maxAdvisedWeight = 65_535;
 

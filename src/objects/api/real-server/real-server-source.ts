@@ -2,7 +2,7 @@ import type { CelRule } from '../schema/cel.ts';
 import type { FieldError } from '../schema/problem.ts';
 
 const sources = ['addresses', 'podSelector', 'serviceRef', 'refuse'] as const;
-const exactlyOne = `set exactly one of ${sources.join(', ')}`;
+const exactlyOneAdvice = `set exactly one of ${sources.join(', ')}`;
 
 /** Checks that a RealServer sets exactly one source of endpoints. */
 export function sourceViolations(spec: {
@@ -14,7 +14,7 @@ export function sourceViolations(spec: {
     return [
       {
         path: ['spec'],
-        message: `must say where the real servers are: ${exactlyOne}`,
+        message: `must say where the real servers are: ${exactlyOneAdvice}`,
       },
     ];
   }
@@ -23,15 +23,18 @@ export function sourceViolations(spec: {
   return [
     {
       path: ['spec', last],
-      message: `cannot be combined with ${others}: ${exactlyOne}`,
+      message: `cannot be combined with ${others}: ${exactlyOneAdvice}`,
     },
   ];
 }
 
 /** Returns CEL that lists the sources that are set. The API server rejects `join`, because its result is unbounded. */
-function listSetSourcesCel([first, ...others]: readonly string[], given: readonly string[] = []): string {
-  if (first === undefined) return `'${given.join(' and ')}'`;
-  return `(has(self.${first}) ? ${listSetSourcesCel(others, [...given, first])} : ${listSetSourcesCel(others, given)})`;
+function listSetSourcesCel(
+  [first, ...others]: readonly string[],
+  setSources: readonly string[] = [],
+): string {
+  if (first === undefined) return `'${setSources.join(' and ')}'`;
+  return `(has(self.${first}) ? ${listSetSourcesCel(others, [...setSources, first])} : ${listSetSourcesCel(others, setSources)})`;
 }
 
 /** The CEL equivalent of `sourceViolations`, with one rule for each field that may be the last of several. */
@@ -39,18 +42,18 @@ export const sourceCel: readonly CelRule[] = [
   {
     at: ['spec'],
     rule: sources.map((source) => `has(self.${source})`).join(' || '),
-    message: `must say where the real servers are: ${exactlyOne}`,
+    message: `must say where the real servers are: ${exactlyOneAdvice}`,
     reason: 'FieldValueRequired',
   },
   ...sources.slice(1).map((source, index): CelRule => {
-    const before = sources.slice(0, index + 1);
-    const later = sources.slice(index + 2);
-    const hasLaterSourceCel = later.map((other) => ` || has(self.${other})`).join('');
+    const earlierSources = sources.slice(0, index + 1);
+    const laterSources = sources.slice(index + 2);
+    const hasLaterSourceCel = laterSources.map((other) => ` || has(self.${other})`).join('');
     return {
       at: ['spec'],
-      rule: `!has(self.${source})${hasLaterSourceCel} || (${before.map((other) => `!has(self.${other})`).join(' && ')})`,
-      message: `cannot be combined with another source: ${exactlyOne}`,
-      messageExpression: `'cannot be combined with %s: ${exactlyOne}'.format([${listSetSourcesCel(before)}])`,
+      rule: `!has(self.${source})${hasLaterSourceCel} || (${earlierSources.map((other) => `!has(self.${other})`).join(' && ')})`,
+      message: `cannot be combined with another source: ${exactlyOneAdvice}`,
+      messageExpression: `'cannot be combined with %s: ${exactlyOneAdvice}'.format([${listSetSourcesCel(earlierSources)}])`,
       fieldPath: `.${source}`,
       reason: 'FieldValueForbidden',
     };

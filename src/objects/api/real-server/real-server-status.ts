@@ -1,7 +1,7 @@
 import { formatCount, lookUpReason, type Problem } from '#base';
 import { choice, integer, ipAddress, lenientFields, list, objectName, freeText } from '../schema/fields.ts';
 import { weightRange } from '../schema/column-texts.ts';
-import { warningsMeaning } from '../schema/warnings.ts';
+import { warningsDescription } from '../schema/warnings.ts';
 import type { RealServerResource } from './real-server.ts';
 import { maxAdvisedWeight } from './real-server-slice.ts';
 import {
@@ -19,7 +19,7 @@ const conditionTypes = {
   ResolvedEndpoints: 'all its endpoints are resolved and usable',
   Healthy: 'all endpoints pass their health checks on every director. Present only with a health check',
   Misconfigured: 'the spec is in effect, but probably does not do what was meant. Present only while true',
-  Warnings: warningsMeaning,
+  Warnings: warningsDescription,
   ...progressConditionTypes,
 } as const;
 export type RealServerConditionType = keyof typeof conditionTypes;
@@ -103,7 +103,7 @@ export function readRealServerStatus({ status }: Pick<RealServerResource, 'statu
 }
 
 /** Adds the summary that `kubectl get` shows, which is derived from the counts. */
-export function describeRealServerStatus(status: RealServerStatus): RealServerStatus {
+export function withRealServerSummaries(status: RealServerStatus): RealServerStatus {
   const { counts } = status;
   return counts === undefined
     ? status

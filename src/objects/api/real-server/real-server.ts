@@ -91,7 +91,8 @@ export const realServerSpecSchema = fields({
   )
     .default([])
     .describe('Target ports, matched to the virtual ports by name. If empty, their targetPort is used.'),
-  // This is no part of `ports`, because a director of 0.3.0 rejects a RealServer with an entry there that has no number.
+  // This is not part of `ports`, because a director of release 0.3.0 rejects a RealServer in which an entry of `ports`
+  // has no number.
   containerPorts: list(
     fields({
       name: label('a port name').describe('Name of a container port with the protocol of the virtual port.'),

@@ -34,10 +34,10 @@ export const isIpAddressCel = 'isIP(self)';
  */
 export const isCidrCel = 'isIP(self) || (isCIDR(self) && cidr(self) == cidr(self).masked())';
 
-const first = "self.substring(0, self.indexOf('-')).trim()";
-const last = "self.substring(self.indexOf('-') + 1).trim()";
+const rangeStartCel = "self.substring(0, self.indexOf('-')).trim()";
+const rangeEndCel = "self.substring(self.indexOf('-') + 1).trim()";
 
 /** CEL cannot order addresses, so this rule does not detect a range that ends before it begins. */
 export const isIpRangeCel =
-  `self.contains('-') ? (isIP(${first}) && isIP(${last}) && ip(${first}).family() == ip(${last}).family()) : ` +
+  `self.contains('-') ? (isIP(${rangeStartCel}) && isIP(${rangeEndCel}) && ip(${rangeStartCel}).family() == ip(${rangeEndCel}).family()) : ` +
   `(${isCidrCel})`;

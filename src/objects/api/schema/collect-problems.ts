@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import type { Reason } from '#base';
-import { compiled } from './compiled.ts';
+import { compileIfFrequent } from './compiled.ts';
 import { formatFieldPath, type FieldPath, type ObjectRule, type FieldProblem } from './problem.ts';
 
 export type ParseResult<Parsed> =
@@ -9,9 +9,9 @@ export type ParseResult<Parsed> =
 
 export interface ParseOptions {
   /**
-   * How to treat fields that our schemas do not know. Use `ignore` for objects from an API server: it has already
-   * rejected or pruned what its CRDs do not define, so the remaining fields belong to a later release. Such an object
-   * may also predate a rule, so violations with `isAllowedIfStored` are ignored too.
+   * How to treat fields that our schemas do not know; `refuse` rejects the object. Use `ignore` for objects from an API
+   * server: it has already rejected or pruned what its CRDs do not define, so the remaining fields belong to a later
+   * release. Such an object may also predate a rule, so violations with `isAllowedIfStored` are ignored too.
    * @default 'refuse'
    */
   readonly unknownFields?: 'refuse' | 'ignore';
@@ -23,7 +23,7 @@ export function parseWith<Schema extends z.ZodType>(
   value: unknown,
   { unknownFields = 'refuse' }: ParseOptions = {},
 ): ParseResult<z.output<Schema>> {
-  let result = compiled(schema).safeParse(value);
+  let result = compileIfFrequent(schema).safeParse(value);
   if (!result.success && unknownFields === 'ignore') {
     const prunedValue = withoutUnknownFields(value, result.error.issues);
     if (prunedValue !== undefined) result = schema.safeParse(prunedValue);
@@ -57,7 +57,9 @@ export function checkRules<Spec>(
   return problems;
 }
 
-/** Creates a problem with a message that begins with the field path. */
+/**
+ * Creates a problem with a message that begins with the field path. `complaint` is the same message without the path.
+ */
 export function problem(path: FieldPath, message: string, reason: Reason): FieldProblem {
   return {
     path,

@@ -3,8 +3,8 @@ import { freeText } from './fields.ts';
 
 /** Joins the first `maxEntries` entries and appends the number of the rest, so that the text fits into a column. */
 export function joinFirstEntries(entries: readonly string[], maxEntries: number): string {
-  const more = entries.length - maxEntries;
-  return entries.slice(0, maxEntries).join(',') + (more > 0 ? ` +${more}` : '');
+  const omittedCount = entries.length - maxEntries;
+  return entries.slice(0, maxEntries).join(',') + (omittedCount > 0 ? ` +${omittedCount}` : '');
 }
 
 /** The schema of the status field `weightRange`. */

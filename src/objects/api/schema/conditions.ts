@@ -27,10 +27,10 @@ export function mergeCondition<Type extends string>(
   now: string,
 ): readonly Condition<Type>[] {
   const index = conditions.findIndex(({ type }) => type === desired.type);
-  const last = conditions[index];
-  if (last === undefined) return [...conditions, { ...desired, lastTransitionTime: now }];
-  if (isSameCondition(last, desired)) return conditions;
-  const lastTransitionTime = last.status === desired.status ? last.lastTransitionTime : now;
+  const existing = conditions[index];
+  if (existing === undefined) return [...conditions, { ...desired, lastTransitionTime: now }];
+  if (isSameCondition(existing, desired)) return conditions;
+  const lastTransitionTime = existing.status === desired.status ? existing.lastTransitionTime : now;
   return conditions.with(index, { ...desired, lastTransitionTime });
 }
 

@@ -11,4 +11,4 @@ export const controlPorts: readonly number[] = [
  * The control ports that every release has rejected. A stored object with one of the other control ports stays valid,
  * because an earlier release may have accepted it.
  */
-export const neverServedPorts: readonly number[] = [2379, 2380, 6443, 10250];
+export const alwaysRejectedPorts: readonly number[] = [2379, 2380, 6443, 10250];

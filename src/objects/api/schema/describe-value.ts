@@ -9,15 +9,18 @@ export function describeValue(value: unknown): string {
 }
 
 function describeText(value: string): string {
-  const shown = `"${value.length > 60 ? `${value.slice(0, 60)}…` : value}"`;
-  if (/^-?\d+$/.test(value)) return `the text ${shown} (remove the quotes)`;
-  if (/^0[xX][\da-fA-F]+$|^0[oO][0-7]+$/.test(value)) return `the text ${shown} (write it in decimal)`;
-  if (/^(yes|on|y)$/i.test(value)) return `${shown} (in YAML 1.2 only true is true)`;
-  if (/^(no|off|n)$/i.test(value)) return `${shown} (in YAML 1.2 only false is false)`;
-  return shown;
+  const quoted = `"${value.length > 60 ? `${value.slice(0, 60)}…` : value}"`;
+  if (/^-?\d+$/.test(value)) return `the text ${quoted} (remove the quotes)`;
+  if (/^0[xX][\da-fA-F]+$|^0[oO][0-7]+$/.test(value)) return `the text ${quoted} (write it in decimal)`;
+  if (/^(yes|on|y)$/i.test(value)) return `${quoted} (in YAML 1.2 only true is true)`;
+  if (/^(no|off|n)$/i.test(value)) return `${quoted} (in YAML 1.2 only false is false)`;
+  return quoted;
 }
 
-/** A URL is often invalid because it has a password or a token, and the message goes to logs. */
+/**
+ * Hides the user, password and query of a URL. A URL is often invalid because it has a password or a token, and the
+ * error message goes to logs.
+ */
 function withoutCredentials(text: string): string {
   return text.replace(/^(\s*\w+:\/\/|(?=[^\s:/]+:)).*@/s, '$1…@').replace(/(:\/\/[^?#]*[?#]).+/s, '$1…');
 }

@@ -51,7 +51,10 @@ function limitsOf({ minimum, maximum, minItems = 0, maxItems }: OpenApiSchema): 
   return minItems === 0 ? `At most ${maxItems} entries.` : `From ${minItems} to ${maxItems} entries.`;
 }
 
-/** Objects and lists are skipped: each field states its own default, and a description explains an empty list. */
+/**
+ * Returns the sentence that states the default of a field. Objects and lists get none: each field of an object states
+ * its own default, and the description of a list explains what an empty one means.
+ */
 function defaultOf({ default: value }: OpenApiSchema): string {
   return typeof value === 'object' || value === undefined
     ? ''

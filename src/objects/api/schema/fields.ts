@@ -18,7 +18,8 @@ import { describeValue } from './describe-value.ts';
  * which states what is expected, what was found, and how to fix common YAML mistakes.
  *
  * Every process holds all schemas in memory, and most methods of zod return a copy that references the original. To
- * save memory, a block gets all its checks in one call, and its metadata by `register`, which makes no copy.
+ * save memory, each building block gets all its checks in one call, and its metadata by `register`, which makes no
+ * copy.
  */
 
 /** What zod passes to an error function. `input` is the invalid value. */
@@ -42,21 +43,21 @@ export function fields<Shape extends z.ZodRawShape>(
   return z.strictObject(shape, {
     error: (issue: RawIssue) => {
       if (issue.code !== 'unrecognized_keys')
-        return describeMismatch('a mapping of fields', issue) + describeForm(shape, issue.input);
+        return describeMismatch('a mapping of fields', issue) + suggestMappingSyntax(shape, issue.input);
       return unknownFieldMessages(issue.keys ?? [], Object.keys(shape), hints).join('\n');
     },
   });
 }
 
 /** Shows how to write a mapping that was given as something else. */
-function describeForm(shape: z.ZodRawShape, input: unknown): string {
+function suggestMappingSyntax(shape: z.ZodRawShape, input: unknown): string {
   if (input === undefined || input === null) return '';
   const names = Object.keys(shape);
   const required = Object.entries(shape).flatMap(([name, field]) =>
     z.safeParse(field, undefined).success ? [] : name,
   );
-  const shown = typeof input === 'string' && names.includes(input) ? [input] : required;
-  if (shown.length > 0) return `; write { ${shown.map((name) => `${name}: …`).join(', ')} }`;
+  const exampleFields = typeof input === 'string' && names.includes(input) ? [input] : required;
+  if (exampleFields.length > 0) return `; write { ${exampleFields.map((name) => `${name}: …`).join(', ')} }`;
   return names.length === 0 ? '; write {}' : `; write { ${names[0]}: … }, with any of ${names.join(', ')}`;
 }
 
@@ -66,20 +67,20 @@ function describeForm(shape: z.ZodRawShape, input: unknown): string {
  */
 function unknownFieldMessages(
   keys: readonly string[],
-  known: readonly string[],
+  knownFields: readonly string[],
   hints: Readonly<Record<string, string>>,
 ): string[] {
   return keys.map((key) => {
     const hint = Object.hasOwn(hints, key) ? hints[key] : undefined;
     if (hint !== undefined) return hint;
-    const nearest = nearestWord(key, known);
-    if (nearest === undefined && known.includes('matchLabels'))
+    const nearest = nearestWord(key, knownFields);
+    if (nearest === undefined && knownFields.includes('matchLabels'))
       return 'is not a field here; labels go below matchLabels, as in { matchLabels: { app: web } }';
     const foreignKeywordHint = describeForeignKeyword(key, nearest);
     if (foreignKeywordHint !== undefined) return foreignKeywordHint;
-    if (known.length === 0) return 'is not a field here; no field is';
+    if (knownFields.length === 0) return 'is not a field here; no field is';
     return nearest === undefined
-      ? `is not a field here; known fields are ${known.join(', ')}`
+      ? `is not a field here; known fields are ${knownFields.join(', ')}`
       : `is not a field here; did you mean "${nearest}"?`;
   });
 }
@@ -92,7 +93,10 @@ export function lenientFields<Shape extends z.ZodRawShape>(shape: Shape) {
   return z.object(shape, { error: (issue: RawIssue) => describeMismatch('a mapping of fields', issue) });
 }
 
-/** An integer within inclusive limits. @param advise says what to write instead of a wrong value, if it knows */
+/**
+ * An integer within inclusive limits.
+ * @param advise returns what to write instead of a wrong value, or undefined if it has no advice
+ */
 export function integer(minimum: number, maximum: number, advise?: (input: unknown) => string | undefined) {
   const error = ({ input }: RawIssue) =>
     [describeMismatch(`a whole number from ${minimum} to ${maximum}`, { input }), advise?.(input)]
@@ -122,8 +126,8 @@ export function choice<const Words extends readonly [string, ...string[]]>(words
   });
 }
 
-/** The schema metadata key that describes the format of a string for the reference. CRDs do not contain it. */
-export const formKey = 'x-lvs-form';
+/** The schema metadata key that describes the format of a string for the API reference. CRDs do not contain it. */
+export const formatDescriptionKey = 'x-lvs-form';
 
 /** A string that matches a pattern. `description` explains the format to users. */
 export function text(description: string, pattern: RegExp, maxLength: number) {
@@ -131,7 +135,7 @@ export function text(description: string, pattern: RegExp, maxLength: number) {
   return z
     .string({ error })
     .check(z.maxLength(maxLength, { error }), z.regex(pattern, { error }))
-    .register(z.globalRegistry, { [formKey]: description });
+    .register(z.globalRegistry, { [formatDescriptionKey]: description });
 }
 
 /** A DNS-1123 label, as Kubernetes requires for namespaces and port names. */
@@ -173,7 +177,7 @@ export function freeText(description: string, maxLength: number) {
   return z
     .string({ error })
     .max(maxLength, { error })
-    .register(z.globalRegistry, { [formKey]: description });
+    .register(z.globalRegistry, { [formatDescriptionKey]: description });
 }
 
 /** An RFC 3339 timestamp that `Date.parse` accepts. */
@@ -183,11 +187,11 @@ export function timestamp() {
     .refine((written) => Number.isFinite(Date.parse(written)), {
       error: (issue: RawIssue) => describeMismatch(description, issue),
     })
-    .register(z.globalRegistry, { [formKey]: description, format: 'date-time' });
+    .register(z.globalRegistry, { [formatDescriptionKey]: description, format: 'date-time' });
 }
 
 /**
- * A map from strings to strings, such as labels.
+ * A map with string keys, such as labels.
  * @param key the schema of the keys.
  */
 export function textMap<Key extends z.ZodType<string, string>, Value extends z.ZodType>(
@@ -268,7 +272,7 @@ function addressText<Parsed>(description: string, parse: (text: string) => Parse
     .string({ error })
     .max(maxAddressTextLength, { error })
     .register(z.globalRegistry, {
-      [formKey]: description,
+      [formatDescriptionKey]: description,
       'x-kubernetes-validations': [{ rule, message: `must be ${description}` }],
     })
     .transform((written, context): Parsed => {

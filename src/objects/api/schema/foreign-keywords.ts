@@ -1,3 +1,4 @@
+/** These helpers return the name of one of our fields as error messages show it. */
 const service = (field: string): string => `spec.${field} of a VirtualService`;
 const server = (field: string): string => `spec.${field} of a RealServer`;
 const check = (field: string): string => `healthCheck.${field}`;
@@ -145,14 +146,14 @@ function normalize(word: string): string {
  * @param nearest the field that it may be a misspelling of
  */
 export function describeForeignKeyword(key: string, nearest: string | undefined): string | undefined {
-  const wanted = normalize(key);
-  if (wanted === normalize(nearest ?? '')) return undefined;
+  const normalizedKey = normalize(key);
+  if (normalizedKey === normalize(nearest ?? '')) return undefined;
   const matches = Object.entries(foreignKeywords).flatMap(([program, keywords]) =>
     Object.entries(keywords)
-      .filter(([keyword]) => normalize(keyword) === wanted)
+      .filter(([keyword]) => normalize(keyword) === normalizedKey)
       .map(([keyword, field]) => ({ program, keyword, field })),
   );
-  // `httpGet` is not `HTTP_GET`.
+  // An exact spelling wins, because `httpGet` of Kubernetes and `HTTP_GET` of keepalived have the same normal form.
   const match = matches.find(({ keyword }) => keyword === key) ?? matches[0];
   return match && `is not a field here; for this keyword of ${match.program}, write ${match.field}`;
 }

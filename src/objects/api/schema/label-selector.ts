@@ -5,10 +5,10 @@ import type { Immutable } from './immutable.ts';
 import type { FieldPath, FieldError } from './problem.ts';
 
 /** A label key is a name of up to 63 characters, with an optional DNS prefix before a slash. */
-const labelKeyForm = 'the key of a label, such as app or app.kubernetes.io/name';
+const labelKeyDescription = 'the key of a label, such as app or app.kubernetes.io/name';
 const labelKeyPattern =
   /^([a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?[/])?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/;
-const labelKey = text(labelKeyForm, labelKeyPattern, 317);
+const labelKey = text(labelKeyDescription, labelKeyPattern, 317);
 
 const labelValue = text(
   'the value of a label: at most 63 letters, digits, "-", "_" and ".", beginning and ending with a letter or digit',
@@ -46,8 +46,11 @@ export interface LabelSelector {
 
 type LabelRequirement = Immutable<(typeof requirementSchema)['_zod']['output']>;
 
-/** Without strict validation, the API server stores `{ app: web }` as `{}`, so an empty selector is seldom meant. */
-export function warnOfEmptySelector({
+/**
+ * Returns a warning if the selector of a spec is empty, and so matches everything. That is seldom meant: without strict
+ * validation, the API server stores the mistake `{ app: web }` as `{}`.
+ */
+export function findEmptySelectorWarning({
   podSelector,
   namespaceSelector,
 }: {
@@ -120,25 +123,25 @@ export function selectorViolations(
  * cannot constrain. `path` is the path of the selector.
  */
 export function selectorCel(path: readonly string[]): readonly CelRule[] {
-  const requirement = [...path, 'matchExpressions', '[]'];
-  const hasValues = 'has(self.values) && self.values.size() > 0';
+  const requirementPath = [...path, 'matchExpressions', '[]'];
+  const hasValuesCel = 'has(self.values) && self.values.size() > 0';
   return [
     {
       at: [...path, 'matchLabels'],
       rule: `self.all(key, key.matches('${labelKeyPattern.source}'))`,
-      message: `must have keys that are each ${labelKeyForm}`,
+      message: `must have keys that are each ${labelKeyDescription}`,
     },
     {
-      at: requirement,
-      rule: `(self.operator != 'In' && self.operator != 'NotIn') || (${hasValues})`,
+      at: requirementPath,
+      rule: `(self.operator != 'In' && self.operator != 'NotIn') || (${hasValuesCel})`,
       message: 'must not be empty: In and NotIn compare with them',
       messageExpression: "'must not be empty: %s compares with them'.format([self.operator])",
       fieldPath: '.values',
       reason: 'FieldValueRequired',
     },
     {
-      at: requirement,
-      rule: `self.operator == 'In' || self.operator == 'NotIn' || !(${hasValues})`,
+      at: requirementPath,
+      rule: `self.operator == 'In' || self.operator == 'NotIn' || !(${hasValuesCel})`,
       message: 'must be empty: Exists and DoesNotExist ask for the key alone',
       messageExpression: "'must be empty: %s asks for the key alone'.format([self.operator])",
       fieldPath: '.values',

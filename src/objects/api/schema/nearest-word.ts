@@ -3,14 +3,14 @@
  * third of its letters differ (by insertion, deletion, substitution or transposition). Case is ignored, so `Scheduler`
  * finds `scheduler`.
  */
-export function nearestWord(word: string, known: readonly string[]): string | undefined {
+export function nearestWord(word: string, knownWords: readonly string[]): string | undefined {
   // Longer input is not a typo, and the distance below costs its length times that of every known word.
   if (word.length > 64) return undefined;
-  const written = word.toLowerCase();
+  const lowerCaseWord = word.toLowerCase();
   let nearest: string | undefined;
   let nearestDistance = Number.POSITIVE_INFINITY;
-  for (const candidate of known) {
-    const distance = editDistance(written, candidate.toLowerCase());
+  for (const candidate of knownWords) {
+    const distance = editDistance(lowerCaseWord, candidate.toLowerCase());
     if (distance <= Math.max(1, Math.floor(candidate.length / 3)) && distance < nearestDistance) {
       nearest = candidate;
       nearestDistance = distance;

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { assert, isRecord } from '#base';
 import type { CelRule, CelValidation } from './cel.ts';
-import { formKey } from './fields.ts';
+import { formatDescriptionKey } from './fields.ts';
 
 /**
  * A structural OpenAPI v3 schema, as a CRD requires: every node has one type, and only `properties`, `items` and
@@ -33,16 +33,19 @@ export interface OpenApiSchema {
   readonly 'x-kubernetes-list-type'?: 'atomic' | 'set' | 'map';
   readonly 'x-kubernetes-list-map-keys'?: readonly string[];
   readonly 'x-kubernetes-validations'?: readonly CelValidation[];
-  /** The format of a string, for the reference. A CRD must not contain it, so CRDs use `forms: false`. */
-  readonly [formKey]?: string;
+  /**
+   * The format of a string, for the API reference. A CRD must not contain it, so CRDs are generated without
+   * `keepsFormatDescriptions`.
+   */
+  readonly [formatDescriptionKey]?: string;
 }
 
 export interface OpenApiOptions {
   /** Whether to keep the format descriptions of strings. */
-  readonly forms: boolean;
+  readonly keepsFormatDescriptions: boolean;
 }
 
-/** The keys that are copied unchanged, in reading order. */
+/** The keys that are copied unchanged, in the order in which a CRD lists them. */
 const plainKeys = [
   'description',
   'type',
@@ -74,7 +77,7 @@ const knownKeys = new Set<string>([
   ...childKeys,
   'x-kubernetes-validations',
   'examples',
-  formKey,
+  formatDescriptionKey,
 ]);
 
 /**
@@ -90,7 +93,7 @@ function toStructural(node: unknown, options: OpenApiOptions, path: readonly str
   const { anyOf, ...otherKeys } = node;
   if (otherKeys['x-kubernetes-int-or-string'] === true && Array.isArray(anyOf)) {
     // Each limit applies only to values of its own type.
-    const limits = anyOf.filter(isRecord).flatMap((form) => Object.entries(form));
+    const limits = anyOf.filter(isRecord).flatMap((alternative) => Object.entries(alternative));
     return toStructural({ ...Object.fromEntries(limits), ...otherKeys, type: undefined }, options, path);
   }
   const unknownKeys = Object.keys(node).filter((key) => !knownKeys.has(key));
@@ -103,7 +106,7 @@ function toStructural(node: unknown, options: OpenApiOptions, path: readonly str
   if (result['minItems'] === 0) delete result['minItems'];
   if (node['type'] === 'integer') result['format'] = integerFormat(node['maximum']);
   if (node['examples'] !== undefined) result['anyOf'] = listExamplesForNumbers(node['examples']);
-  if (options.forms) copy([formKey]);
+  if (options.keepsFormatDescriptions) copy([formatDescriptionKey]);
   // The API server drops empty `properties`, and Argo CD would report that as a permanent difference.
   if (isRecord(node['properties']) && Object.keys(node['properties']).length > 0) {
     result['properties'] = Object.fromEntries(

@@ -10,12 +10,12 @@ const maxComparedPorts = 64;
 /**
  * Returns a CEL rule that holds for each pair of ports of a list. It skips a long list, which only our own parser then
  * checks. The indexes are written out, because the API server's cost estimate ignores the test of the size.
- * @param holds takes the CEL expressions of two ports, and returns the CEL condition for them
+ * @param pairCondition takes the CEL expressions of two ports, and returns the CEL condition for them
  */
-export function forEachPortPair(holds: (firstPort: string, secondPort: string) => string): string {
+export function forEachPortPair(pairCondition: (firstPort: string, secondPort: string) => string): string {
   const indexes = `[${Array.from({ length: maxComparedPorts }, (_, index) => index).join(', ')}]`;
-  const earlier = `${indexes}.all(j, j >= i || ${holds('self[i]', 'self[j]')})`;
-  return `self.size() > ${maxComparedPorts} || ${indexes}.all(i, i >= self.size() || ${earlier})`;
+  const earlierPairsCel = `${indexes}.all(j, j >= i || ${pairCondition('self[i]', 'self[j]')})`;
+  return `self.size() > ${maxComparedPorts} || ${indexes}.all(i, i >= self.size() || ${earlierPairsCel})`;
 }
 
 interface SpecWithPorts {
@@ -25,31 +25,33 @@ interface SpecWithPorts {
 /**
  * Returns the rules for the port names of an object.
  *
- * @param why the message for a missing name, without the field path
+ * @param missingNameMessage the message for a missing name, without the field path
  */
-export function portNameRules(why: string): readonly ResourceRule<SpecWithPorts>[] {
+export function portNameRules(missingNameMessage: string): readonly ResourceRule<SpecWithPorts>[] {
   return [
     {
       name: 'PortNameMissing',
-      promise: 'Every port has a name when there are several.',
+      guarantee: 'Every port has a name when there are several.',
       violations: ({ ports }) =>
         ports.length < 2
           ? []
           : ports.flatMap(({ name }, index) =>
-              name === undefined ? [{ path: ['spec', 'ports', index, 'name'], message: why }] : [],
+              name === undefined
+                ? [{ path: ['spec', 'ports', index, 'name'], message: missingNameMessage }]
+                : [],
             ),
       cel: [
         {
           at: ['spec', 'ports'],
           rule: 'self.size() < 2 || self.all(p, has(p.name))',
-          message: `name ${why}`,
+          message: `name ${missingNameMessage}`,
           reason: 'FieldValueRequired',
         },
       ],
     },
     {
       name: 'DuplicatePortName',
-      promise: 'Port names are unique.',
+      guarantee: 'Port names are unique.',
       violations: ({ ports }) => duplicateViolations(ports, ({ name }) => name, ['spec', 'ports'], 'name'),
       cel: [
         {

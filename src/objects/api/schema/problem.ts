@@ -13,7 +13,7 @@ export interface FieldProblem extends Problem {
    * the path.
    */
   readonly complaint?: string;
-  /** Set if the field has a text, and needs a `boolean` or a `number` instead. */
+  /** Set to `boolean` or `number` if the field has a string where it needs that type. */
   readonly expected?: string;
 }
 
@@ -28,7 +28,9 @@ export function formatFieldPath(path: FieldPath): string {
   return text;
 }
 
-/** Formats the message for a user who knows the field by another name. */
+/**
+ * Formats the message of a problem with `field` in place of its path, for a user who knows the field by another name.
+ */
 export function formatProblemAt(
   field: string,
   { complaint: messageWithoutPath, message }: FieldProblem,
@@ -44,7 +46,7 @@ export interface ObjectRule<Spec> {
   /** The `reason` of its problems. */
   readonly name: Reason;
   /** What holds for every valid spec, in one sentence, for the documentation. */
-  readonly promise: string;
+  readonly guarantee: string;
   /** Returns an empty list if the rule holds. Paths are relative to the object, and messages do not repeat them. */
   readonly violations: (spec: Spec) => readonly FieldError[];
 }

@@ -1,6 +1,6 @@
 /**
- * The conditions Reconciling and Stalled, for every kind. Tools that wait for an object (kstatus) keep waiting while it
- * is Reconciling, and fail once it is Stalled.
+ * Computes the conditions Reconciling and Stalled, for every kind. Tools that wait for an object (kstatus) keep waiting
+ * while it is Reconciling, and fail once it is Stalled.
  */
 import type { Problem, Reason } from '#base';
 import type { Condition } from './conditions.ts';
@@ -34,15 +34,15 @@ export const stallTimeouts: readonly (readonly [ms: number, reasons: readonly Re
   [podStartMs, ['NoRealServers', 'NoneServing', 'NoneUp', 'QuorumLost', 'SorryServer']],
   [podStartMs, ['NoMatchingPods', 'NoEndpoints', 'NoEndpointServes', 'VirtualServiceNotAccepted']],
   [podStartMs, ['Pending', 'NoResources', 'AddressNotAssigned']],
-  // Another controller may be about to create these, as cert-manager or the operator of a database does.
+  // Another controller may be about to create the missing object, as cert-manager or the operator of a database does.
   [podStartMs, ['ServiceNotFound', 'CheckReferenceNotFound']],
-  // A director that reports nothing counts as absent before this time is over.
+  // A director that reports nothing gets the reason `DirectorAbsent` before this timeout is over.
   [300_000, ['DirectorsPending']],
-  // This outlasts the defaults of a drain and of keepReleasedSeconds together.
+  // This timeout outlasts the default drain timeout and the default `keepReleasedSeconds` together.
   [900_000, ['AddressNotFree']],
 ];
 
-export function isProgress({ type }: Pick<Condition, 'type'>): boolean {
+export function isProgressCondition({ type }: Pick<Condition, 'type'>): boolean {
   return type === 'Reconciling' || type === 'Stalled';
 }
 
@@ -51,26 +51,27 @@ export function isProgress({ type }: Pick<Condition, 'type'>): boolean {
  * exists. The time counts from the stored condition, so a new leader of the controllers does not begin again.
  * @param now RFC 3339
  */
-export function withProgress(
+export function withProgressCondition(
   conditions: readonly Condition[],
   blocker: Blocker | undefined,
   { stored, now }: { readonly stored: readonly Condition[]; readonly now: string },
 ): readonly Condition[] {
-  const others = conditions.filter((condition) => !isProgress(condition));
+  const others = conditions.filter((condition) => !isProgressCondition(condition));
   if (blocker === undefined) return others;
   const { reason, message, observedGeneration, isFinal = false } = blocker;
-  const last = stored.find(
+  const storedCondition = stored.find(
     (condition) =>
-      isProgress(condition) &&
+      isProgressCondition(condition) &&
       condition.reason === reason &&
       condition.observedGeneration === observedGeneration,
   );
-  const since = last?.lastTransitionTime ?? now;
-  const isWaitOver = isFinal || last?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
+  const since = storedCondition?.lastTransitionTime ?? now;
+  const isWaitOver =
+    isFinal || storedCondition?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
   const type = isWaitOver ? 'Stalled' : 'Reconciling';
-  const lastTransitionTime = last?.type === type ? since : now;
-  const observed = observedGeneration === undefined ? {} : { observedGeneration };
-  return [...others, { type, status: 'True', reason, message, ...observed, lastTransitionTime }];
+  const lastTransitionTime = storedCondition?.type === type ? since : now;
+  const generationField = observedGeneration === undefined ? {} : { observedGeneration };
+  return [...others, { type, status: 'True', reason, message, ...generationField, lastTransitionTime }];
 }
 
 /** Returns the condition Ready as a blocker, unless it is True. */
@@ -78,7 +79,7 @@ export function findBlocker(conditions: readonly Condition[]): Blocker | undefin
   return conditions.find(({ type, status }) => type === 'Ready' && status !== 'True');
 }
 
-/** Whether the time for waiting is over. */
+/** Whether the object has the condition Stalled, which means that its blocker is not expected to end by itself. */
 export function isStalled(conditions: readonly Condition[]): boolean {
   return conditions.some(({ type }) => type === 'Stalled');
 }
@@ -88,8 +89,9 @@ export function requeueAtDeadline(
   conditions: readonly Condition[],
   now: string,
 ): { readonly kind: 'again'; readonly afterMs: number } | { readonly kind: 'done' } {
-  const waiting = conditions.find(({ type }) => type === 'Reconciling');
-  const atMs = waiting === undefined ? Infinity : deadlineMs(waiting.reason, waiting.lastTransitionTime);
+  const reconciling = conditions.find(({ type }) => type === 'Reconciling');
+  const atMs =
+    reconciling === undefined ? Infinity : deadlineMs(reconciling.reason, reconciling.lastTransitionTime);
   return Number.isFinite(atMs) ? { kind: 'again', afterMs: atMs - Date.parse(now) } : { kind: 'done' };
 }
 

@@ -1,6 +1,6 @@
 import type * as z from 'zod';
 import { isRecord, type Reason } from '#base';
-import { compiled } from './compiled.ts';
+import { compileIfFrequent } from './compiled.ts';
 import type { Condition } from './conditions.ts';
 import { choice, integer, keyedList, lenientFields, text, timestamp, freeText } from './fields.ts';
 import type { Immutable } from './immutable.ts';
@@ -37,7 +37,8 @@ export function count() {
 }
 
 /**
- * Opaque to users and never `null`. Versions are compared as numbers, which Kubernetes allows since 1.35 (KEP-5504).
+ * The schema of a Kubernetes resource version. It is opaque to users and never `null`. We compare versions as numbers,
+ * which Kubernetes allows since 1.35 (KEP-5504).
  */
 export function resourceVersion() {
   return text('a resource version', /^\d{1,64}$/, 64).optional();
@@ -96,7 +97,7 @@ export function readStatus<Schema extends z.ZodObject>(schema: Schema, status: u
 }
 
 function parseOrSkip(schema: z.ZodType, value: unknown): unknown[] {
-  const result = compiled(schema).safeParse(value);
+  const result = compileIfFrequent(schema).safeParse(value);
   return result.success ? [result.data] : [];
 }
 

@@ -2,7 +2,7 @@
 import { interleaveByKey, type Problem, type Reason } from '#base';
 import type { Condition } from './conditions.ts';
 
-export const warningsMeaning =
+export const warningsDescription =
   'there are problems that no other condition names. The message has a line for each, which begins with its reason. ' +
   'Present only while true';
 
@@ -15,8 +15,8 @@ interface WarningsCondition extends Problem {
 }
 
 /**
- * Returns no condition if there is no problem. The number of lines is limited, so every reason gets one line before any
- * gets a second.
+ * Returns the condition Warnings, or no condition if there is no problem. The number of lines is limited, so every
+ * reason gets one line before any gets a second.
  */
 export function warningsCondition(problems: readonly Problem[]): readonly WarningsCondition[] {
   const [first] = problems;
@@ -30,6 +30,7 @@ export function warningsCondition(problems: readonly Problem[]): readonly Warnin
   return [{ type: 'Warnings', status: 'True', reason: first.reason, message }];
 }
 
+/** Parses the lines of the condition Warnings back into problems. */
 export function readWarnings(conditions: readonly Condition[]): readonly Problem[] {
   const found = conditions.find(({ type, status }) => type === 'Warnings' && status === 'True');
   return [...(found?.message.matchAll(/^(\w+): (.*)$/gm) ?? [])].map(([, reason, message = '']) => ({

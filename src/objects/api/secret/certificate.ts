@@ -14,7 +14,7 @@ export interface Certificate {
 }
 
 /** The result of `readCertificate`. `why` never quotes the input, because that includes a private key. */
-export type CertificateReading =
+export type CertificateResult =
   | { readonly ok: true; readonly certificate: Certificate }
   | { readonly ok: false; readonly entry: 'tls.crt' | 'tls.key'; readonly why: string };
 
@@ -22,27 +22,30 @@ export type CertificateReading =
 const minKeyBits = 2048;
 /** The key types that TLS 1.3 supports. */
 const supportedKeyTypes = new Set(['rsa', 'rsa-pss', 'prime256v1', 'secp384r1', 'secp521r1', 'ed25519']);
-/** All tenants wait while the L7 switch signs, which takes a quarter of a second per client with 16,384 bits. */
+/**
+ * All tenants wait while the L7 switch signs a TLS handshake, which would take a quarter of a second per client with a
+ * key of 16,384 bits.
+ */
 const maxKeyBits = 4096;
 /** The largest chain that clients accept. The limit also keeps a small request from causing a huge response. */
 const maxChainBytes = 100_000;
-const serverAuth = '1.3.6.1.5.5.7.3.1';
+const serverAuthOid = '1.3.6.1.5.5.7.3.1';
 
 /** Parses and re-encodes CA certificates in PEM, because one that HAProxy cannot read makes it reject all routes. */
 export function readCaCertificates(
   text: string,
 ): { readonly ok: true; readonly pem: string } | { readonly ok: false; readonly why: string } {
-  const certificates = blocksOf(text).map(parseCertificate);
+  const certificates = splitPemBlocks(text).map(parseCertificate);
   if (certificates.length === 0) return { ok: false, why: 'holds no certificate in PEM' };
   return certificates.includes(undefined)
     ? { ok: false, why: 'holds a certificate that is damaged' }
     : { ok: true, pem: certificates.map((certificate) => `${String(certificate).trim()}\n`).join('') };
 }
 
-export function readCertificate(certificates: string, privateKey: string): CertificateReading {
-  const chain = blocksOf(certificates).map(parseCertificate);
+export function readCertificate(certificates: string, privateKey: string): CertificateResult {
+  const chain = splitPemBlocks(certificates).map(parseCertificate);
   const [leaf] = chain;
-  const reject = (entry: 'tls.crt' | 'tls.key', why: string): CertificateReading => ({
+  const reject = (entry: 'tls.crt' | 'tls.key', why: string): CertificateResult => ({
     ok: false,
     entry,
     why,
@@ -88,7 +91,7 @@ function findFlaw(
   if (weakness !== undefined) return weakness;
   // Without the extension, a certificate may be used for anything.
   const usages = leaf.keyUsage as readonly string[] | undefined;
-  if (usages?.includes(serverAuth) === false) return 'lacks the extended key usage serverAuth';
+  if (usages?.includes(serverAuthOid) === false) return 'lacks the extended key usage serverAuth';
   if (text.split('-----BEGIN CERTIFICATE-----').length > chain.length + 2) return 'has a truncated chain';
   const hasIssuer = [leaf, ...chain].some((issuer) => issuer !== undefined && leaf.checkIssued(issuer));
   return chain.length === 0 || hasIssuer ? undefined : 'has a chain without its issuer';
@@ -96,7 +99,7 @@ function findFlaw(
 
 /** Describes the first certificate of a chain that a strict OpenSSL does not serve, because of its weak signature. */
 export function findWeakCertificate(pem: string): string | undefined {
-  return blocksOf(pem).flatMap((block, index) => {
+  return splitPemBlocks(pem).flatMap((block, index) => {
     const certificate = parseCertificate(block);
     const weakness = certificate && findWeakness(certificate);
     return weakness === undefined ? [] : `certificate ${index + 1} in tls.crt ${weakness}`;
@@ -110,7 +113,7 @@ function findWeakness(certificate: X509Certificate): string | undefined {
   return isWeak ? `has the weak signature ${signatureAlgorithm}` : undefined;
 }
 
-function blocksOf(text: string): readonly string[] {
+function splitPemBlocks(text: string): readonly string[] {
   return text.match(/-----BEGIN CERTIFICATE-----[^]+?-----END CERTIFICATE-----/g) ?? [];
 }
 

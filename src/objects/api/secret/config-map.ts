@@ -4,14 +4,14 @@ import { fields, flag } from '../schema/fields.ts';
 import { namespacedMetadataSchema, selectMetadata, type NamespacedMetadata } from '../schema/metadata.ts';
 import { readCaCertificates } from './certificate.ts';
 
-const entry = 'ca.crt';
+const caKey = 'ca.crt';
 
 /** The CA certificates with which the L7 switch verifies real servers. */
 export interface ConfigMapResource {
   readonly apiVersion: 'v1';
   readonly kind: 'ConfigMap';
   readonly metadata: NamespacedMetadata;
-  readonly data: Readonly<Record<typeof entry, string>>;
+  readonly data: Readonly<Record<typeof caKey, string>>;
   /** The parsed `data`. */
   readonly spec: { readonly pem: string };
 }
@@ -24,11 +24,11 @@ const configMapSchema = fields({
   // Other entries are skipped.
   data: z.object(
     {
-      [entry]: z.string({
+      [caKey]: z.string({
         error: () => 'is required: the L7 switch reads only ConfigMaps with CA certificates',
       }),
     },
-    { error: () => `must be a mapping with ${entry}` },
+    { error: () => `must be a mapping with ${caKey}` },
   ),
 });
 
@@ -37,17 +37,17 @@ export function parseConfigMap(written: unknown, options?: ParseOptions): ParseR
   const parsed = parseWith(configMapSchema, written, options);
   if (!parsed.ok) return parsed;
   const { metadata, data } = parsed.value;
-  const reading = readCaCertificates(data[entry]);
-  if (!reading.ok)
-    return { ok: false, problems: [problem(['data', entry], reading.why, 'CertificateInvalid')] };
+  const caResult = readCaCertificates(data[caKey]);
+  if (!caResult.ok)
+    return { ok: false, problems: [problem(['data', caKey], caResult.why, 'CertificateInvalid')] };
   return {
     ok: true,
     value: {
       apiVersion: 'v1',
       kind: 'ConfigMap',
       metadata: { ...selectMetadata(metadata), namespace: metadata.namespace },
-      data: { [entry]: reading.pem },
-      spec: { pem: reading.pem },
+      data: { [caKey]: caResult.pem },
+      spec: { pem: caResult.pem },
     },
   };
 }

@@ -1,4 +1,4 @@
-/** The users of basic authentication. No message quotes a hash. */
+/** Reads the users and password hashes for HTTP basic authentication from a Secret. No message quotes a hash. */
 import { isRecord } from '#base';
 
 /** The entries of a Secret, as text. */
@@ -20,7 +20,10 @@ const cryptHashPatterns = [
   /^\$1\$[./A-Za-z0-9]{1,8}\$[./A-Za-z0-9]{22}$/,
 ];
 
-/** Whether crypt(3) knows the hash. The other kinds are Apache's own. */
+/**
+ * Whether the hash is of a kind that crypt(3) verifies, and cheap enough. The other supported kinds, `$apr1$` and
+ * `{SHA}`, are Apache's own.
+ */
 export function isCryptHash(hash: string): boolean {
   return cryptHashPatterns.some((pattern) => pattern.test(hash));
 }
@@ -34,7 +37,7 @@ export function readSecretEntries({ data, stringData }: Readonly<Record<string, 
   return Object.fromEntries([...decode(data, 'base64'), ...decode(stringData, 'utf8')]);
 }
 
-/** Tells a Secret with hashes of passwords from those of applications. */
+/** Whether a Secret holds password hashes, and so is meant for us and not for an application. */
 export function hasPasswords(entries: SecretEntries): boolean {
   const isHash = (text: string): boolean => /^(?:\$\w{1,10}\$|\{[A-Z]+\})/.test(text);
   return (

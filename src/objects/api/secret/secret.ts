@@ -73,9 +73,9 @@ export function parseSecret(
   const { metadata, data, stringData } = parsed.value;
   const textOf = (entry: 'tls.crt' | 'tls.key') =>
     stringData?.[entry] ?? Buffer.from(data?.[entry] ?? '', 'base64').toString('utf8');
-  const reading = readCertificate(textOf('tls.crt'), textOf('tls.key'));
-  if (!reading.ok) {
-    const { entry, why } = reading;
+  const certificateResult = readCertificate(textOf('tls.crt'), textOf('tls.key'));
+  if (!certificateResult.ok) {
+    const { entry, why } = certificateResult;
     const field = stringData?.[entry] === undefined ? 'data' : 'stringData';
     return { ok: false, problems: [problem([field, entry], why, 'CertificateInvalid')] };
   }
@@ -88,7 +88,7 @@ export function parseSecret(
       metadata: { ...selectMetadata(metadata), namespace: metadata.namespace },
       type: tlsType,
       data: { 'tls.crt': encode(textOf('tls.crt')), 'tls.key': encode(textOf('tls.key')) },
-      spec: reading.certificate,
+      spec: certificateResult.certificate,
     },
   };
 }

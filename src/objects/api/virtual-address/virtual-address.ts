@@ -15,7 +15,7 @@ import { maxPorts } from '../schema/port-name-rules.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { apiVersion, type Metadata } from '../schema/metadata.ts';
 import { resourceVersion } from '../schema/status-fields.ts';
-import { acceptedPort } from '../virtual-service/virtual-service-status.ts';
+import { acceptedPortSchema } from '../virtual-service/virtual-service-status.ts';
 
 /** The maximum number of VirtualServices that share one address, each with its own ports. */
 export const maxAddressHolders = 1000;
@@ -35,7 +35,9 @@ const holderSchema = lenientFields({
     .describe(
       'AddressPool that the VirtualService requests, if the address was allocated from an overlapping pool.',
     ),
-  ports: list(acceptedPort, 1, maxPorts).describe('Ports that the VirtualService holds on this address.'),
+  ports: list(acceptedPortSchema, 1, maxPorts).describe(
+    'Ports that the VirtualService holds on this address.',
+  ),
   originalPort: integer(1, 65535)
     .optional()
     .describe(

@@ -1,8 +1,8 @@
 import type { ResourceRule } from '../schema/problem.ts';
 import type { VirtualServiceSpec } from './virtual-service.ts';
-import { countsConnections } from './weight-policy.ts';
+import { usesConnectionCounts } from './weight-policy.ts';
 
-const needsDirectReturnMessage = 'needs method DR or TUN, since nodes know the virtual address and no other';
+const needsDrOrTunMessage = 'needs method DR or TUN, since nodes know the virtual address and no other';
 const nodeCountsMessage =
   'with deliverTo Node directors count the connections of nodes and not of pods; use Static or CPULimit';
 
@@ -10,16 +10,16 @@ const nodeCountsMessage =
 export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   {
     name: 'DeliveryMismatch',
-    promise: 'deliverTo Node requires method DR or TUN.',
+    guarantee: 'deliverTo Node requires method DR or TUN.',
     violations: ({ forwarding: { deliverTo, method } }) =>
       deliverTo === 'Node' && method === 'NAT'
-        ? [{ path: ['spec', 'forwarding', 'deliverTo'], message: needsDirectReturnMessage }]
+        ? [{ path: ['spec', 'forwarding', 'deliverTo'], message: needsDrOrTunMessage }]
         : [],
     cel: [
       {
         at: ['spec', 'forwarding'],
         rule: "!has(self.deliverTo) || self.deliverTo != 'Node' || self.method != 'NAT'",
-        message: needsDirectReturnMessage,
+        message: needsDrOrTunMessage,
         fieldPath: '.deliverTo',
         reason: 'FieldValueForbidden',
       },
@@ -27,9 +27,9 @@ export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   },
   {
     name: 'NodesHaveNoLoad',
-    promise: 'deliverTo Node does not support load-based weights.',
+    guarantee: 'deliverTo Node does not support load-based weights.',
     violations: ({ forwarding, weightPolicy }) =>
-      forwarding.deliverTo === 'Node' && countsConnections(weightPolicy)
+      forwarding.deliverTo === 'Node' && usesConnectionCounts(weightPolicy)
         ? [
             {
               path: ['spec', 'weightPolicy', 'type'],

@@ -121,7 +121,7 @@ export function tunnelViolations(
 
 /** The CEL equivalent of `tunnelViolations`. `path` is the path of the forwarding settings. */
 export function tunnelCel(path: readonly string[]): readonly CelRule[] {
-  const tunnel = [...path, 'tunnel'];
+  const tunnelPath = [...path, 'tunnel'];
   return [
     {
       at: path,
@@ -133,14 +133,14 @@ export function tunnelCel(path: readonly string[]): readonly CelRule[] {
       reason: 'FieldValueForbidden',
     },
     {
-      at: tunnel,
+      at: tunnelPath,
       rule: "self.type != 'GUE' || has(self.port)",
       message: 'is required: GUE needs the UDP port of the real servers',
       fieldPath: '.port',
       reason: 'FieldValueRequired',
     },
     {
-      at: tunnel,
+      at: tunnelPath,
       rule: "self.type == 'GUE' || !has(self.port)",
       message: 'applies to GUE only',
       messageExpression: "'applies to GUE only; %s has no port'.format([self.type])",
@@ -148,13 +148,13 @@ export function tunnelCel(path: readonly string[]): readonly CelRule[] {
       reason: 'FieldValueForbidden',
     },
     {
-      at: tunnel,
+      at: tunnelPath,
       rule: "self.type != 'IPIP' || self.checksum == 'None'",
       message: 'must be None: IPIP has no checksum of its own',
       fieldPath: '.checksum',
     },
     {
-      at: tunnel,
+      at: tunnelPath,
       rule: "self.type != 'GRE' || self.checksum != 'RemoteChecksum'",
       message: 'must be None or Checksum: RemoteChecksum is for GUE',
       fieldPath: '.checksum',

@@ -8,7 +8,7 @@ const hostName = (description: string) =>
     253,
   );
 
-/** Text for what YAML can express, hex for all other bytes. */
+/** The schema of the bytes that a probe sends or expects: `text` for what YAML can express, or `hex` for any bytes. */
 const bytesSchema = (purpose: string) =>
   fields({
     text: text(`text for ${purpose}, at most 1024 characters`, /^[\s\S]+$/, 1024)
@@ -225,7 +225,10 @@ function fieldsOf(schema: z.ZodType): Readonly<Record<string, z.ZodType>> {
   return innerType === undefined ? (shape ?? {}) : fieldsOf(innerType);
 }
 
-/** The paths of the settings that have a field of this name, so that a new check type needs no entry in a list. */
+/**
+ * Returns the paths of the check settings whose schema has a field of this name, such as `['tcp', 'send']` for `hex`. A
+ * new check type therefore needs no entry in a list.
+ */
 function settingsWith(field: string): readonly (readonly [HealthCheckType, string])[] {
   return healthCheckTypes.flatMap((type) =>
     Object.entries(fieldsOf(checkTypes[type])).flatMap(([name, schema]) =>
@@ -236,7 +239,9 @@ function settingsWith(field: string): readonly (readonly [HealthCheckType, strin
 
 export type HealthCheckType = keyof typeof checkTypes;
 export const healthCheckTypes = Object.keys(checkTypes) as HealthCheckType[];
+/** The paths of the settings that hold bytes to send or to expect. */
 export const bytesFields = settingsWith('hex');
+/** The paths of the settings that configure TLS. */
 export const tlsFields = settingsWith('insecureSkipVerify');
 
 /** The check types that use `httpFields`. */

@@ -90,8 +90,8 @@ export const healthCheckRuleSummary =
 export function healthCheckViolations(check: HealthCheckSpec, path: FieldPath): readonly FieldError[] {
   const usedTypes = healthCheckTypes.filter((type) => check[type] !== undefined);
   const violations: FieldError[] = [];
-  const addViolation = (at: FieldPath, message: string) =>
-    violations.push({ path: [...path, ...at], message });
+  const addViolation = (relativePath: FieldPath, message: string) =>
+    violations.push({ path: [...path, ...relativePath], message });
   if (usedTypes.length !== 1)
     addViolation(
       [],
@@ -136,12 +136,12 @@ type HttpRequest = Pick<NonNullable<HealthCheckSpec['http']>, 'statuses' | 'body
 /** Returns the HTTP requests of a check, with their paths relative to the check. */
 export function healthCheckRequests(check: HealthCheckSpec): readonly (readonly [FieldPath, HttpRequest])[] {
   return httpTypes.flatMap((type) => {
-    const first = check[type];
-    if (first === undefined) return [];
-    const others = (first.additionalRequests ?? []).map(
+    const mainRequest = check[type];
+    if (mainRequest === undefined) return [];
+    const additionalRequests = (mainRequest.additionalRequests ?? []).map(
       (request, index) => [[type, 'additionalRequests', index], request] as const,
     );
-    return [[[type], first] as const, ...others];
+    return [[[type], mainRequest] as const, ...additionalRequests];
   });
 }
 
@@ -166,9 +166,9 @@ function valuesAt<Value>(
  * @param path the path of the health check
  */
 export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
-  const has = (type: string) => `(has(self.${type}) ? 1 : 0)`;
+  const countIfSetCel = (type: string) => `(has(self.${type}) ? 1 : 0)`;
   return [
-    { at: path, rule: `${healthCheckTypes.map(has).join(' + ')} == 1`, message: oneTypeMessage },
+    { at: path, rule: `${healthCheckTypes.map(countIfSetCel).join(' + ')} == 1`, message: oneTypeMessage },
     {
       at: path,
       rule: "self.through == 'realServer' || (!has(self.icmp) && !has(self.script) && !has(self.none))",
@@ -206,7 +206,7 @@ export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
       .flatMap((request) => [
         {
           at: [...path, ...request, 'body'],
-          rule: `${['contains', 'matches', 'md5'].map(has).join(' + ')} == 1`,
+          rule: `${['contains', 'matches', 'md5'].map(countIfSetCel).join(' + ')} == 1`,
           message: oneBodyMessage,
         },
         {

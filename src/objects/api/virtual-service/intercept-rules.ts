@@ -1,6 +1,7 @@
 import type { ResourceRule } from '../schema/problem.ts';
 import { isIntercepting, type VirtualServiceSpec } from './virtual-service.ts';
 
+/** One condition that a VirtualService must meet if it intercepts destination networks instead of having VIPs. */
 interface Requirement {
   readonly path: readonly string[];
   readonly message: string;
@@ -12,8 +13,8 @@ interface Requirement {
 const requirements: readonly Requirement[] = [
   {
     path: ['addresses'],
-    // An earlier release ignores `network`. Because `pool` is required, it then asks that pool for a VIP. The pool has
-    // no addresses, so that release serves nothing.
+    // An earlier release ignores `network`. Because `pool` is required, it then asks that pool for a VIP. A pool with
+    // `intercept` has no addresses, so that release serves nothing.
     message: 'has a network, so each entry needs network and pool, and no other field',
     isMet: ({ addresses = [] }) =>
       addresses.every(
@@ -61,7 +62,7 @@ const needsNetworksMessage = 'applies only to networks in spec.addresses; remove
 export const interceptRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   {
     name: 'InterceptMismatch',
-    promise:
+    guarantee:
       'Networks are not mixed with VIPs. They require a pool, sourceRanges, DR or TUN to endpoints, and ' +
       'portGrouping Together for several ports. whenUnavailable requires networks.',
     violations: (spec) => {

@@ -6,7 +6,7 @@ export const schedulerTable = {
   rr: { chooses: 'round robin', weight: 'Ignored', atZero: 'Skipped', hasFixedShares: true },
   wrr: { chooses: 'round robin', weight: 'Turns', atZero: 'Skipped', hasFixedShares: true },
   lc: { chooses: 'least connections', weight: 'Ignored', atZero: 'Skipped' },
-  wlc: { chooses: 'least connections', weight: 'Share', atZero: 'Skipped', countsClosed: true },
+  wlc: { chooses: 'least connections', weight: 'Share', atZero: 'Skipped', countsInactive: true },
   fo: { chooses: 'highest weight', weight: 'Order', atZero: 'Skipped' },
   ovf: { chooses: 'highest weight that is not full', weight: 'Limit', atZero: 'Skipped' },
   lblc: {
@@ -41,7 +41,7 @@ export const schedulerTable = {
     chooses: 'least connections of two random servers',
     weight: 'Share',
     atZero: 'Skipped',
-    countsClosed: true,
+    countsInactive: true,
   },
 } as const satisfies Record<string, SchedulerTraits>;
 
@@ -69,7 +69,7 @@ export interface SchedulerTraits {
   /** Whether a real server gets its share of new connections regardless of how many it already has. */
   readonly hasFixedShares?: true;
   /** For Share weights: whether inactive connections also count a little (`ip_vs_dest_conn_overhead` in ip_vs.h). */
-  readonly countsClosed?: true;
+  readonly countsInactive?: true;
   /** Whether it keeps each destination address on one real server. */
   readonly usesDestination?: true;
 }
@@ -89,14 +89,14 @@ export function hasFixedShares(name: string): boolean {
 }
 
 /**
- * Whether directors raise the weight of a new server gradually, by `slowStart` or by the ramp that wlc and twos have by
- * default. Otherwise a weight policy may do that.
+ * Whether directors raise the weight of a new server gradually, by `slowStart` or by the ramp (the automatic slow
+ * start) that wlc and twos have by default. If not, a weight policy may do that.
  */
 export function isRampedByDirectors(spec: {
   readonly scheduler: string;
   readonly slowStart?: object | undefined;
 }): boolean {
-  return spec.slowStart !== undefined || schedulerTraits(spec.scheduler)?.countsClosed === true;
+  return spec.slowStart !== undefined || schedulerTraits(spec.scheduler)?.countsInactive === true;
 }
 
 /** Each scheduler has its own kernel module, which a distribution may omit. */
@@ -149,8 +149,8 @@ export function listSchedulersWithout(
 export function describeSchedulers(): string {
   const byChoice = Map.groupBy(schedulerNames, (name) => schedulerTable[name].chooses);
   const choices = [...byChoice].map(([chooses, names]) => `${names.join(', ')}: ${chooses}.`);
-  const ignoring = schedulerNames.filter((name) => schedulerTable[name].weight === 'Ignored');
-  return `${choices.join(' ')} All schedulers except ${listNames(ignoring)} use weights.`;
+  const weightIgnoringNames = schedulerNames.filter((name) => schedulerTable[name].weight === 'Ignored');
+  return `${choices.join(' ')} All schedulers except ${listNames(weightIgnoringNames)} use weights.`;
 }
 
 function listNames(names: readonly string[]): string {

@@ -129,7 +129,7 @@ const panicConflictMessage =
 export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   {
     name: 'HealthCheckInvalid',
-    promise: healthCheckRuleSummary,
+    guarantee: healthCheckRuleSummary,
     violations: ({ healthCheck, sorryServer }) => [
       ...(healthCheck === undefined ? [] : healthCheckViolations(healthCheck, ['spec', 'healthCheck'])),
       ...(sorryServer?.healthCheck === undefined
@@ -143,7 +143,7 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   },
   {
     name: 'QuorumInvalid',
-    promise:
+    guarantee:
       'A quorum sets exactly one of minimum and minimumPercent, and its hysteresis is below that value.',
     violations: ({ quorum }) => {
       if (quorum === undefined) return [];
@@ -172,7 +172,7 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   },
   {
     name: 'SorryServerTunnelMismatch',
-    promise: 'The tunnel settings of a sorry server match its forwarding method.',
+    guarantee: 'The tunnel settings of a sorry server match its forwarding method.',
     violations: ({ sorryServer }) =>
       sorryServer?.forwarding === undefined
         ? []
@@ -181,7 +181,7 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   },
   {
     name: 'PanicBesideSorryServer',
-    promise: 'sorryServer and panicThresholdPercent are mutually exclusive.',
+    guarantee: 'sorryServer and panicThresholdPercent are mutually exclusive.',
     violations: ({ sorryServer, panicThresholdPercent }) =>
       sorryServer === undefined || panicThresholdPercent === 0
         ? []
@@ -198,23 +198,23 @@ export const serviceHealthRules: readonly ResourceRule<ServiceHealthSpec>[] = [
   },
   {
     name: 'SlowStartMismatch',
-    promise: `slowStart requires one of the schedulers ${listSchedulersWithout(slowStartProblems)}.`,
+    guarantee: `slowStart requires one of the schedulers ${listSchedulersWithout(slowStartProblems)}.`,
     violations: ({ scheduler, slowStart }) => {
-      const why = slowStart === undefined ? undefined : slowStartProblems[scheduler];
-      return why === undefined
+      const problem = slowStart === undefined ? undefined : slowStartProblems[scheduler];
+      return problem === undefined
         ? []
-        : [{ path: ['spec', 'slowStart'], message: slowStartMessage(scheduler, why) }];
+        : [{ path: ['spec', 'slowStart'], message: slowStartMessage(scheduler, problem) }];
     },
-    cel: Object.entries(slowStartProblems).map(([scheduler, why]) => ({
+    cel: Object.entries(slowStartProblems).map(([scheduler, problem]) => ({
       at: ['spec'],
       rule: `!has(self.slowStart) || self.scheduler != '${scheduler}'`,
-      message: slowStartMessage(scheduler, why),
+      message: slowStartMessage(scheduler, problem),
       fieldPath: '.slowStart',
       reason: 'FieldValueForbidden' as const,
     })),
   },
 ];
 
-function slowStartMessage(scheduler: string, why: string): string {
-  return `does not work with ${scheduler}, which ${why}; use wrr or wlc, or remove it`;
+function slowStartMessage(scheduler: string, problem: string): string {
+  return `does not work with ${scheduler}, which ${problem}; use wrr or wlc, or remove it`;
 }

@@ -3,12 +3,13 @@ import { formatObjectRef, type ObjectRef } from '../schema/object-ref.ts';
 
 /** A pair of an IPVS virtual service and one of its NAT real servers. */
 export interface NatEntry {
+  /** The object that gets the warning. */
   readonly owner: ObjectRef;
   /** The virtual service, such as `TCP 192.0.2.10:80`. */
   readonly virtual: string;
   /** What messages call the server's address and port. */
   readonly server: string;
-  /** Equal for all entries that lead to the same socket. */
+  /** Identifies the server's listening socket. It is equal for all entries that lead to the same one. */
   readonly socket: string;
 }
 
@@ -17,7 +18,7 @@ export interface NatEntry {
  * of a response by the addresses and ports of server and client alone, so it can confuse the connections of two such
  * services.
  */
-export function adviseOnSharedServers(
+export function listSharedServerWarnings(
   entries: readonly NatEntry[],
 ): readonly (Problem & { readonly owner: ObjectRef })[] {
   const warnings = new Map<string, Problem & { readonly owner: ObjectRef }>();

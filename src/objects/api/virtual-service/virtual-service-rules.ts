@@ -11,7 +11,7 @@ import { interceptRules } from './intercept-rules.ts';
 
 const keepsPortMessage =
   'must equal port, because DR, TUN and ranges keep the port; let the servers listen on that port, or use NAT for a single port';
-const rangeNeedsTogether = 'needs portGrouping: Together; with Separate, list the ports one by one';
+const rangeNeedsTogetherMessage = 'needs portGrouping: Together; with Separate, list the ports one by one';
 
 /**
  * Returns CEL for the protocol of a port. It includes the default, which the API server does not apply inside lists.
@@ -22,7 +22,7 @@ const protocolOf = (port: string): string => `(has(${port}.protocol) ? ${port}.p
 export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   {
     name: 'DuplicateAddress',
-    promise: 'Addresses are unique.',
+    guarantee: 'Addresses are unique.',
     violations: ({ addresses = [] }) =>
       duplicateViolations(addresses, ({ ip }) => ip, ['spec', 'addresses'], 'ip'),
     cel: [
@@ -38,7 +38,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'AddressFamilyMismatch',
-    promise: 'If both `ip` and `family` are set, they match.',
+    guarantee: 'If both `ip` and `family` are set, they match.',
     violations: ({ addresses = [] }) =>
       addresses.flatMap(({ ip, family }, index) =>
         ip === undefined || family === undefined || ipFamily(ip) === family
@@ -65,7 +65,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'AddressKeyUnused',
-    promise: 'sharedAs is valid only for an address that is allocated from a pool.',
+    guarantee: 'sharedAs is valid only for an address that is allocated from a pool.',
     violations: ({ addresses = [] }) =>
       addresses.flatMap(({ ip, sharedAs }, index) =>
         ip === undefined || sharedAs === undefined
@@ -90,7 +90,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'AddressFamiliesUnused',
-    promise: 'addressFamilies is valid only when addresses is omitted, and its entries are unique.',
+    guarantee: 'addressFamilies is valid only when addresses is omitted, and its entries are unique.',
     violations: ({ addresses, addressFamilies = [] }) => [
       ...(addresses !== undefined && addressFamilies.length > 0
         ? [
@@ -115,7 +115,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   ...portNameRules('is required when there are several ports: RealServers join their ports by name'),
   {
     name: 'PortRangeInvalid',
-    promise: 'endPort is at least port, and requires portGrouping Together.',
+    guarantee: 'endPort is at least port, and requires portGrouping Together.',
     violations: ({ ports, portGrouping }) =>
       ports.flatMap((port, index) => rangeViolations(port, index, portGrouping)),
     cel: [
@@ -129,7 +129,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
       {
         at: ['spec'],
         rule: "self.portGrouping == 'Together' || self.ports.all(p, !has(p.endPort))",
-        message: `endPort ${rangeNeedsTogether}`,
+        message: `endPort ${rangeNeedsTogetherMessage}`,
         fieldPath: '.ports',
         reason: 'FieldValueForbidden',
       },
@@ -137,7 +137,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'TargetPortMismatch',
-    promise: 'With DR, TUN or endPort, a targetPort that is a number equals port.',
+    guarantee: 'With DR, TUN or endPort, a targetPort that is a number equals port.',
     violations: ({ ports, forwarding }) =>
       ports.flatMap(({ port, endPort, targetPort }, index) =>
         typeof targetPort === 'number' &&
@@ -159,7 +159,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'DuplicatePort',
-    promise: 'Ports of the same protocol do not overlap.',
+    guarantee: 'Ports of the same protocol do not overlap.',
     violations: ({ ports }) => overlapViolations(ports),
     cel: [
       {
@@ -175,7 +175,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'SchedulerFlagMismatch',
-    promise: 'The sh- flags require scheduler sh, and the mh- flags require mh. Flags are unique.',
+    guarantee: 'The sh- flags require scheduler sh, and the mh- flags require mh. Flags are unique.',
     violations: ({ scheduler, schedulerFlags }) => [
       ...schedulerFlags.flatMap((flag, index) => {
         const flagScheduler = flag.slice(0, 2);
@@ -205,14 +205,14 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'TunnelMismatch',
-    promise:
+    guarantee:
       'tunnel requires method TUN. Only GUE has a port and requires one. The type must support the checksum.',
     violations: ({ forwarding }) => tunnelViolations(forwarding, ['spec', 'forwarding']),
     cel: tunnelCel(['spec', 'forwarding']),
   },
   {
     name: 'SourceNATMismatch',
-    promise: 'sourceNAT can be true only with method NAT.',
+    guarantee: 'sourceNAT can be true only with method NAT.',
     violations: ({ forwarding }) =>
       forwarding.sourceNAT === true && forwarding.method !== 'NAT'
         ? [
@@ -236,7 +236,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   },
   {
     name: 'OnePacketMismatch',
-    promise: 'onePacket requires that all ports are UDP and that persistence is off.',
+    guarantee: 'onePacket requires that all ports are UDP and that persistence is off.',
     violations: ({ onePacket, ports, persistence }) => {
       if (!onePacket) return [];
       const path = ['spec', 'onePacket'];
@@ -287,7 +287,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
   ...serviceHealthRules,
   {
     name: 'DuplicateSourceRange',
-    promise: 'Source ranges are unique.',
+    guarantee: 'Source ranges are unique.',
     violations: ({ sourceRanges }) =>
       duplicateViolations(sourceRanges, ({ address, prefixLength }) => `${address}/${prefixLength}`, [
         'spec',
@@ -310,24 +310,24 @@ function rangeViolations(port: VirtualPort, index: number, portGrouping: string)
     : [
         {
           path,
-          message: rangeNeedsTogether,
+          message: rangeNeedsTogetherMessage,
         },
       ];
 }
 
 function overlapViolations(ports: readonly VirtualPort[]): readonly FieldError[] {
   return ports.flatMap((port, index) => {
-    const first = ports.findIndex(
+    const firstOverlapIndex = ports.findIndex(
       (other) =>
         other.protocol === port.protocol &&
         other.port <= (port.endPort ?? port.port) &&
         port.port <= (other.endPort ?? other.port),
     );
-    return first < index && first >= 0
+    return firstOverlapIndex < index && firstOverlapIndex >= 0
       ? [
           {
             path: ['spec', 'ports', index, 'port'],
-            message: `overlaps ${port.protocol} port ${ports[first]?.port} of entry ${first}; write it once`,
+            message: `overlaps ${port.protocol} port ${ports[firstOverlapIndex]?.port} of entry ${firstOverlapIndex}; write it once`,
           },
         ]
       : [];

@@ -19,11 +19,11 @@ import {
   readStatus,
   type StatusOf,
 } from '../schema/status-fields.ts';
-import { warningsMeaning } from '../schema/warnings.ts';
+import { warningsDescription } from '../schema/warnings.ts';
 import { maxAddresses, type VirtualServiceResource } from './virtual-service.ts';
 
-/** A virtual port that is accepted. */
-export const acceptedPort = lenientFields({
+/** The schema of a virtual port that the controller has accepted. */
+export const acceptedPortSchema = lenientFields({
   name: label('a port name').optional().describe('Name of the port in the spec.'),
   protocol: choice(['TCP', 'UDP', 'SCTP']).describe('Transport protocol.'),
   port: integer(1, 65535).describe('Port that clients connect to, or the first port of a range.'),
@@ -46,7 +46,7 @@ const conditionTypes = {
     'weights are computed according to weightPolicy. Present only with a weightPolicy other than Static',
   LoadSourcesAvailable:
     'weightPolicy gets all its inputs. Present only while a source is missing, forbidden, stale or empty',
-  Warnings: warningsMeaning,
+  Warnings: warningsDescription,
   ...progressConditionTypes,
 } as const;
 export type VirtualServiceConditionType = keyof typeof conditionTypes;
@@ -79,7 +79,7 @@ export const virtualServiceStatusSchema = lenientFields({
   })
     .optional()
     .describe('Present instead of addresses if the VirtualService has destination networks.'),
-  ports: list(acceptedPort, 0, maxPorts)
+  ports: list(acceptedPortSchema, 0, maxPorts)
     .optional()
     .describe('Accepted ports on each of these addresses. Directors serve only these.'),
   counts: lenientFields({
@@ -121,7 +121,7 @@ export const virtualServiceStatusSchema = lenientFields({
   weightRange: weightRange(),
 });
 
-/** The status of a VirtualService. `describeVirtualServiceStatus` adds the summaries for the printer columns. */
+/** The status of a VirtualService. `withVirtualServiceSummaries` adds the summaries for the printer columns. */
 export type VirtualServiceStatus = StatusOf<typeof virtualServiceStatusSchema>;
 export type VirtualServiceStatusAddress = VirtualServiceStatus['addresses'][number];
 /** A virtual port that is accepted. */
@@ -134,8 +134,11 @@ export function readVirtualServiceStatus({
   return readStatus(virtualServiceStatusSchema, status);
 }
 
-/** The accepted VIPs, or the networks that take their place. */
-export function listDestinations({
+/**
+ * Returns the accepted VIPs. For a VirtualService that intercepts networks instead, it returns those, with the CIDR in
+ * `ip`.
+ */
+export function listVipsOrNetworks({
   addresses,
   intercept,
 }: Pick<VirtualServiceStatus, 'addresses' | 'intercept'>): readonly {
@@ -146,12 +149,12 @@ export function listDestinations({
 }
 
 /** Adds the summaries that `kubectl get` shows, which are derived from the other fields. */
-export function describeVirtualServiceStatus(status: VirtualServiceStatus): VirtualServiceStatus {
+export function withVirtualServiceSummaries(status: VirtualServiceStatus): VirtualServiceStatus {
   const { ports, counts } = status;
   return {
     ...status,
     addressList: joinFirstEntries(
-      listDestinations(status).map(({ ip }) => ip),
+      listVipsOrNetworks(status).map(({ ip }) => ip),
       3,
     ),
     portList: joinFirstEntries(formatPorts(ports), 4),

@@ -79,7 +79,8 @@ const portSchema = fields({
 });
 
 const persistenceSchema = fields({
-  // ipvsadm's bound. The kernel computes timeout × HZ in 32 bits (ip_vs_genl_parse_service), which wraps far above it.
+  // The maximum is that of ipvsadm. The kernel computes timeout × HZ in 32 bits (ip_vs_genl_parse_service), which
+  // overflows only far above it.
   timeoutSeconds: integer(1, 31 * 24 * 3600)
     .default(300)
     .describe('How long a client keeps its real server after its last connection has ended.'),
@@ -91,7 +92,10 @@ const persistenceSchema = fields({
     .describe('IPv6 clients that share a prefix of this length count as one client.'),
 });
 
-/** The API server compares all pairs of addresses at each write, and rejects CEL rules that are too expensive. */
+/**
+ * The limit is low because the API server compares all pairs of addresses at each write, and rejects CEL rules that are
+ * too expensive.
+ */
 export const maxAddresses = 32;
 export const maxSourceRanges = 256;
 
@@ -280,7 +284,7 @@ export function requestedNetworks({
 }
 
 /** What a spec asks for, as texts such as `IPv4 from pool public` and `80/TCP`. */
-export interface RequestDescription {
+export interface SpecSummary {
   readonly addresses: readonly string[];
   readonly ports: readonly string[];
   /** Present only if the VirtualService has source ranges. */
@@ -289,7 +293,7 @@ export interface RequestDescription {
   readonly whenUnavailable?: 'Route' | 'Refuse';
 }
 
-export function describeRequest(spec: VirtualServiceSpec): RequestDescription {
+export function summarizeSpec(spec: VirtualServiceSpec): SpecSummary {
   return {
     addresses: requestedAddresses(spec)
       .map((request) =>

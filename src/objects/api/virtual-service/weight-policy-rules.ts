@@ -1,4 +1,4 @@
-import { controlPorts, neverServedPorts } from '../schema/control-ports.ts';
+import { controlPorts, alwaysRejectedPorts } from '../schema/control-ports.ts';
 import type { ResourceRule, FieldError } from '../schema/problem.ts';
 import type { VirtualServiceSpec } from './virtual-service.ts';
 import { listSchedulersWithout, loadWeightProblems, findLoadWeightProblem } from './schedulers.ts';
@@ -18,12 +18,16 @@ const typeSpecificFields = [
 ] as const;
 
 const metricsPath = [...policyPath, 'metrics'];
+/** For each metrics source with settings: their field, the value of `source`, and what the field holds. */
 const sources = [
   ['prometheus', 'Prometheus', 'the PromQL query'],
   ['endpoint', 'Endpoint', 'the port where real servers report'],
 ] as const;
 
-/** The defaults of the dynamic feedback formula. */
+/**
+ * The defaults of `dynamicFeedback.floor` and `dynamicFeedback.scale`, the lowest and the highest weight as multiples
+ * of the initial one.
+ */
 const defaultFloor = 1;
 const defaultScale = 10;
 
@@ -36,7 +40,7 @@ const floorAboveScaleMessage = 'is above spec.weightPolicy.dynamicFeedback.scale
 export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   {
     name: 'SchedulerIgnoresWeights',
-    promise: 'A weightPolicy.type other than Static requires a scheduler that treats weights as shares.',
+    guarantee: 'A weightPolicy.type other than Static requires a scheduler that treats weights as shares.',
     violations: ({ scheduler, weightPolicy }) => {
       if (weightPolicy === undefined || weightPolicy.type === 'Static') return [];
       const problem = findLoadWeightProblem(scheduler);
@@ -53,7 +57,7 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         messageExpression: `'cannot be %s: %s %s; use wlc'.format([self.weightPolicy.type, self.scheduler, {${Object.entries(
           loadWeightProblems,
         )
-          .map(([scheduler, why]) => `${quote(scheduler)}: ${quote(why)}`)
+          .map(([scheduler, problem]) => `${quote(scheduler)}: ${quote(problem)}`)
           .join(', ')}}[self.scheduler]])`,
         fieldPath: '.weightPolicy.type',
         reason: 'FieldValueForbidden',
@@ -62,7 +66,7 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   },
   {
     name: 'WeightPolicyMismatch',
-    promise: 'Each field of weightPolicy is valid only with the types that use it.',
+    guarantee: 'Each field of weightPolicy is valid only with the types that use it.',
     violations: ({ weightPolicy }) =>
       weightPolicy === undefined
         ? []
@@ -87,7 +91,7 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   },
   {
     name: 'WeightMetricsMismatch',
-    promise:
+    guarantee:
       'Only the field of the selected metrics source is set. path requires protocol ORCA, and the port is not a ' +
       'control plane port.',
     violations: ({ weightPolicy }) => {
@@ -107,7 +111,7 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         violations.push({
           path: [...metricsPath, 'endpoint', 'port'],
           message: controlPortMessage,
-          isAllowedIfStored: !neverServedPorts.includes(metrics.endpoint.port),
+          isAllowedIfStored: !alwaysRejectedPorts.includes(metrics.endpoint.port),
         });
       return violations;
     },
@@ -147,7 +151,7 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
   },
   {
     name: 'WeightLimitsCrossed',
-    promise: 'dynamicFeedback.floor is at most dynamicFeedback.scale.',
+    guarantee: 'dynamicFeedback.floor is at most dynamicFeedback.scale.',
     violations: ({ weightPolicy }) => {
       const { floor = defaultFloor, scale = defaultScale } = weightPolicy?.dynamicFeedback ?? {};
       return floor > scale

@@ -159,12 +159,12 @@ export function hasAdvisedWeights({
 
 /** Returns the metrics source of a policy, or undefined if the policy needs no metrics. */
 export function metricsOf(policy: WeightPolicySpec | undefined): WeightMetricsSpec | undefined {
-  const isMeasured = policy?.type === 'CapacityEstimate' || policy?.type === 'LVSDynamicFeedback';
-  return isMeasured ? (policy.metrics ?? { source: 'PodMetrics' }) : undefined;
+  const needsMetrics = policy?.type === 'CapacityEstimate' || policy?.type === 'LVSDynamicFeedback';
+  return needsMetrics ? (policy.metrics ?? { source: 'PodMetrics' }) : undefined;
 }
 
 /** Whether a policy needs the connection counts of the directors. */
-export function countsConnections(policy: WeightPolicySpec | undefined): boolean {
+export function usesConnectionCounts(policy: WeightPolicySpec | undefined): boolean {
   return policy !== undefined && policy.type !== 'Static' && policy.type !== 'CPULimit';
 }
 
@@ -173,8 +173,8 @@ interface WithPolicy {
 }
 
 /**
- * Whether the policy itself raises the weight of a new server gradually, if the directors do not
- * (`isRampedByDirectors`).
+ * Whether the weight policy itself raises the weight of a new server gradually. That applies only if the directors do
+ * not do so (`isRampedByDirectors`).
  */
 export function hasOwnRamp({ weightPolicy }: WithPolicy): boolean {
   return weightPolicy?.type === 'CapacityEstimate' || weightPolicy?.type === 'InFlight';
@@ -184,6 +184,6 @@ export function hasOwnRamp({ weightPolicy }: WithPolicy): boolean {
  * Whether a RealServer with `weightOf: Group` keeps its total share, so that load moves weight only between its own
  * servers.
  */
-export function fixesGroupShares({ weightPolicy }: WithPolicy): boolean {
+export function keepsGroupShares({ weightPolicy }: WithPolicy): boolean {
   return weightPolicy?.base !== 'Prior';
 }

@@ -7,7 +7,10 @@ export interface AddressHint {
   readonly value: string;
 }
 
-/** What the metadata of a Service or Gateway says about its addresses, apart from the annotations that users write for us. */
+/**
+ * What the metadata of a Service or Gateway says about its addresses: the annotations of other load balancers, and the
+ * addresses that the controller has recorded there. The annotations that users write for us are not included.
+ */
 export interface AddressHints {
   readonly addresses: AddressHint | undefined;
   readonly pool: AddressHint | undefined;
@@ -15,7 +18,7 @@ export interface AddressHints {
   /** Whether MetalLB has ever given the Service an address. */
   readonly isFromMetalLB: boolean;
   /** The addresses that the controller has recorded on this Service. */
-  readonly assigned: readonly string[];
+  readonly assignedAddresses: readonly string[];
 }
 
 /** The annotations of MetalLB, kube-vip and Cilium. The first one that is set counts. */
@@ -54,13 +57,13 @@ export function parseAddressHints(
   const annotations = { ...textMapOf(metadata.annotations), ...infrastructureAnnotations };
   const firstHint = (keys: readonly string[]): AddressHint | undefined =>
     keys.map((key) => ({ key, value: annotations[key]?.trim() ?? '' })).find(({ value }) => value !== '');
-  const [owner, assigned] = annotations[assignedKey]?.split('=') ?? [];
+  const [owner, addressList] = annotations[assignedKey]?.split('=') ?? [];
   return {
     addresses: firstHint(hintKeys.addresses),
     pool: firstHint(hintKeys.pool),
     sharingKey: firstHint(hintKeys.sharingKey),
     isFromMetalLB: firstHint(hintKeys.allocation) !== undefined,
-    assigned: owner === objectKey(metadata) ? (assigned?.split(',') ?? []) : [],
+    assignedAddresses: owner === objectKey(metadata) ? (addressList?.split(',') ?? []) : [],
   };
 }
 

@@ -4,7 +4,7 @@ import { readAddresses } from './networks.ts';
 import { asModel, fieldsOf, listOf, textsOf } from '../read-fields.ts';
 
 /** Selects the EndpointSlices in which the API servers announce themselves. */
-export const apiServerSlices: ListOptions = {
+export const apiServerSliceSelector: ListOptions = {
   namespace: 'default',
   labelSelector: 'kubernetes.io/service-name=kubernetes',
 };

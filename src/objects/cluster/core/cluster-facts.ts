@@ -4,7 +4,9 @@ import { isDirectorNode, type NodeRecord } from './node.ts';
 import { nodePaths, type NodePathRecord } from './node-paths.ts';
 import type { ServiceCidrRecord } from './service-cidr.ts';
 
-/** The cluster's own addresses, which tenants may not claim, in the form that `plan` needs. */
+/**
+ * The cluster's own addresses, which tenants may not use, in the form that `plan` needs to compute the desired state.
+ */
 export interface ClusterFacts {
   readonly nodeAddresses: readonly IpAddress[];
   /** All addresses of the director nodes. */
@@ -20,6 +22,7 @@ export interface ClusterFacts {
         readonly addresses: readonly IpAddress[];
         /** Present only if the node has further addresses, such as external ones. */
         readonly allAddresses?: readonly IpAddress[];
+        /** For a director node: the addresses by which directors reach its pods, bypassing the IPVS of that node. */
         readonly path?: NodePathRecord;
         readonly isNetworkUnavailable?: boolean;
       }
@@ -44,7 +47,10 @@ export interface ClusterFactsInput {
   readonly apiServerAddresses?: readonly IpAddress[];
 }
 
-/** The result is sorted and deduplicated, so that equal clusters give equal facts. */
+/**
+ * Collects the cluster's own addresses from its nodes, ServiceCIDRs and API servers. The result is sorted and
+ * deduplicated, so that equal clusters give equal results.
+ */
 export function computeClusterFacts(input: ClusterFactsInput): ClusterFacts {
   const nodes = [...input.nodes];
   const paths = nodePaths(nodes.filter(isDirectorNode));

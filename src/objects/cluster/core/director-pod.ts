@@ -24,9 +24,10 @@ export interface DirectorPodFault {
 
 /**
  * Selects the director pods, including failed ones.
- * @param namespace of the directors; a tenant can set these labels in other namespaces
+ * @param namespace the namespace of the directors. The labels alone are not enough, because a tenant can set them in
+ * other namespaces.
  */
-export function directorPods(namespace: string): ListOptions {
+export function directorPodSelector(namespace: string): ListOptions {
   return {
     namespace,
     labelSelector: 'app.kubernetes.io/name=lvs-operator,app.kubernetes.io/component=director',
@@ -61,8 +62,8 @@ export function parseDirectorPod(object: KubeObject): DirectorPodRecord {
 function directorContainer(
   containers: readonly Unchecked<V1ContainerStatus>[],
 ): Fields<V1ContainerStatus> | undefined {
-  const all = containers.map(fieldsOf);
-  return all.find(({ name }) => name === 'director') ?? all[0];
+  const statuses = containers.map(fieldsOf);
+  return statuses.find(({ name }) => name === 'director') ?? statuses[0];
 }
 
 /** Reads the node affinity by which a DaemonSet pins a pod to its node, even while it cannot be scheduled. */
@@ -91,18 +92,21 @@ function readPodFault(
   container: Fields<V1ContainerStatus> | undefined,
 ): DirectorPodFault | undefined {
   const state = fieldsOf(container?.state);
-  const waiting = textOf(fieldsOf(state.waiting).reason);
-  if (waiting !== undefined && imageReasons.has(waiting)) {
-    const [first] = listOf(spec.containers).map(fieldsOf);
+  const waitingReason = textOf(fieldsOf(state.waiting).reason);
+  if (waitingReason !== undefined && imageReasons.has(waitingReason)) {
+    const [firstContainer] = listOf(spec.containers).map(fieldsOf);
     return {
       kind: 'ImageNotPulled',
-      detail: textOf(container?.image ?? first?.image) ?? 'its image',
+      detail: textOf(container?.image ?? firstContainer?.image) ?? 'its image',
     };
   }
   const termination = state.terminated ?? fieldsOf(container?.lastState).terminated;
   if (termination !== undefined) {
-    const { exitCode, reason: why } = fieldsOf(termination);
-    return { kind: 'Crashing', detail: `exit code ${String(exitCode)}, ${textOf(why) ?? 'Error'}` };
+    const { exitCode, reason: terminationReason } = fieldsOf(termination);
+    return {
+      kind: 'Crashing',
+      detail: `exit code ${String(exitCode)}, ${textOf(terminationReason) ?? 'Error'}`,
+    };
   }
   const unscheduled = listOf(conditions)
     .map(fieldsOf)
@@ -112,8 +116,13 @@ function readPodFault(
       kind: 'NotScheduled',
       detail: textOf(unscheduled.message) ?? 'the scheduler gives no reason',
     };
-  const why = waiting ?? textOf(reason);
+  const notStartedReason = waitingReason ?? textOf(reason);
   // These are normal states before a pod's first start.
-  if (why === undefined || why === 'ContainerCreating' || why === 'PodInitializing') return undefined;
-  return { kind: 'NotStarted', detail: why };
+  if (
+    notStartedReason === undefined ||
+    notStartedReason === 'ContainerCreating' ||
+    notStartedReason === 'PodInitializing'
+  )
+    return undefined;
+  return { kind: 'NotStarted', detail: notStartedReason };
 }

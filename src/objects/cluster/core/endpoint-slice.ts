@@ -82,10 +82,10 @@ function parsePort({ name, protocol, port }: Fields<DiscoveryV1EndpointPort>): E
 }
 
 /**
- * Whether the endpoint may get clients, at least as a last resort. As in kube-proxy, `serving` counts only while it
- * terminates.
+ * Whether the endpoint may get clients, at least as a last resort. As in kube-proxy, `serving` counts only while the
+ * endpoint terminates.
  */
-export function canRespond({ isReady, isServing, isTerminating }: EndpointRecord): boolean {
+export function canGetClients({ isReady, isServing, isTerminating }: EndpointRecord): boolean {
   return isReady || (isServing && isTerminating);
 }
 

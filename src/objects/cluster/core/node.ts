@@ -1,4 +1,4 @@
-import { warnOfAnnotations } from '#api';
+import { listAnnotationWarnings } from '#api';
 import type { Cidr, IpAddress, Problem } from '#base';
 import type { KubeObject, V1Node } from '#kube';
 import { readAddresses, readNetworks } from './networks.ts';
@@ -40,20 +40,20 @@ export function parseNode(object: KubeObject): NodeRecord {
   const { podCIDR, podCIDRs, unschedulable } = fieldsOf(spec);
   const { addresses, conditions } = fieldsOf(status);
   const podNetworks = textsOf(podCIDRs);
-  const internal = listOf(addresses).flatMap((entry) => {
+  const internalIpTexts = listOf(addresses).flatMap((entry) => {
     const { type, address } = fieldsOf(entry);
     return type === 'InternalIP' ? [textOf(address) ?? ''] : [];
   });
-  const hasCondition = (wanted: string): boolean =>
+  const hasCondition = (wantedType: string): boolean =>
     listOf(conditions).some((condition) => {
       const { type, status: conditionStatus } = fieldsOf(condition);
-      return type === wanted && conditionStatus === 'True';
+      return type === wantedType && conditionStatus === 'True';
     });
   return {
     name: metadata.name,
     uid: metadata.uid ?? '',
     addresses: readAddresses(listOf(addresses).map((entry) => textOf(fieldsOf(entry).address) ?? '')),
-    internalAddresses: readAddresses(internal),
+    internalAddresses: readAddresses(internalIpTexts),
     podCidrs: readNetworks(podNetworks.length > 0 ? podNetworks : [textOf(podCIDR) ?? '']),
     isReady: hasCondition('Ready'),
     ...(hasCondition('NetworkUnavailable') && { isNetworkUnavailable: true }),
@@ -69,6 +69,6 @@ export function readAnnotationWarning(
   object: KubeObject,
 ): Pick<NodeRecord, 'annotationWarning'> {
   const { name, annotations } = asModel<V1Node>(object).metadata;
-  const [annotationWarning] = warnOfAnnotations(kind, { name, annotations: fieldsOf(annotations) });
+  const [annotationWarning] = listAnnotationWarnings(kind, { name, annotations: fieldsOf(annotations) });
   return annotationWarning === undefined ? {} : { annotationWarning };
 }

@@ -18,9 +18,9 @@ export interface ContainerResources extends Bounds {
    * a debugger.
    */
   readonly container?: string;
-  /** Whether it is the pod's default container. Absent if the pod has no other one. */
+  /** Whether it is the pod's default container. Absent if the pod has only one container. */
   readonly isDefault?: boolean;
-  /** What all containers may use together. Absent if the pod has no other one. */
+  /** The limits and requests of all containers together. Absent if the pod has only one container. */
   readonly ofPod?: Bounds;
 }
 
@@ -47,28 +47,30 @@ export function findApplicationContainer(
 ): ContainerResources {
   const { containers } = pod;
   if (containers === undefined) return pod;
-  const listening = containers.filter((container) => container.ports.some((port) => ports.includes(port)));
-  const named = containers.find(({ container }) => container === name);
+  const listeningContainers = containers.filter((container) =>
+    container.ports.some((port) => ports.includes(port)),
+  );
+  const namedContainer = containers.find(({ container }) => container === name);
   // Several containers may listen on the ports, such as the application and a metrics exporter. The default container
   // then wins.
-  const candidates = listening.length > 0 ? listening : containers;
-  return named ?? candidates.find(({ isDefault }) => isDefault === true) ?? candidates[0] ?? pod;
+  const candidates = listeningContainers.length > 0 ? listeningContainers : containers;
+  return namedContainer ?? candidates.find(({ isDefault }) => isDefault === true) ?? candidates[0] ?? pod;
 }
 
 /** The cache is cleared at this size. Replicas of a workload share one entry. */
-const maxPoolSize = 4096;
+const maxCacheSize = 4096;
 
-/** Interns equal resources, as `SharedValues` does for labels. */
+/** Reads the resources of pods and interns them: pods with equal resources share one object, which saves memory. */
 export class SharedResources {
-  readonly #pool = new Map<string, PodResources>();
+  readonly #cache = new Map<string, PodResources>();
 
   read(pod: KubeObject): PodResources {
     const resources = readResources(pod);
     const key = JSON.stringify(resources);
-    const known = this.#pool.get(key);
-    if (known !== undefined) return known;
-    if (this.#pool.size >= maxPoolSize) this.#pool.clear();
-    this.#pool.set(key, resources);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined) return cached;
+    if (this.#cache.size >= maxCacheSize) this.#cache.clear();
+    this.#cache.set(key, resources);
     return resources;
   }
 }
@@ -89,32 +91,33 @@ function readResources(object: KubeObject): PodResources {
     const containerBounds = readBounds(
       statuses.find((containerStatus) => containerStatus.name === name)?.resources ?? specResources,
     );
-    const declared = sidecars.includes(entry) ? [] : listOf(ports);
+    const declaredPorts = sidecars.includes(entry) ? [] : listOf(ports);
     return {
       container: textOf(name) ?? '',
-      ports: declared.map((port) => Number(fieldsOf(port).containerPort)),
+      ports: declaredPorts.map((port) => Number(fieldsOf(port).containerPort)),
       cpuLimit: lower(containerBounds.cpuLimit, podBounds.cpuLimit),
       cpuRequest: containerBounds.cpuRequest ?? podBounds.cpuRequest,
       memoryLimit: lower(containerBounds.memoryLimit, podBounds.memoryLimit),
     };
   });
-  const annotated = fieldsOf(metadata.annotations)['kubectl.kubernetes.io/default-container'];
-  const main = allContainers.find(({ container }) => container === annotated) ?? allContainers[0];
-  const { cpuLimit, cpuRequest, memoryLimit } = main ?? podBounds;
+  const defaultContainerName = fieldsOf(metadata.annotations)['kubectl.kubernetes.io/default-container'];
+  const defaultContainer =
+    allContainers.find(({ container }) => container === defaultContainerName) ?? allContainers[0];
+  const { cpuLimit, cpuRequest, memoryLimit } = defaultContainer ?? podBounds;
   const bounds = { cpuLimit, cpuRequest, memoryLimit };
-  if (main === undefined) return bounds;
-  const chosen = { ...bounds, container: main.container };
-  if (allContainers.length === 1) return chosen;
+  if (defaultContainer === undefined) return bounds;
+  const defaultResources = { ...bounds, container: defaultContainer.container };
+  if (allContainers.length === 1) return defaultResources;
   const podTotal: Bounds = {
     cpuLimit: podBounds.cpuLimit ?? sumOf(allContainers, 'cpuLimit'),
     cpuRequest: podBounds.cpuRequest ?? sumOf(allContainers, 'cpuRequest'),
     memoryLimit: podBounds.memoryLimit ?? sumOf(allContainers, 'memoryLimit'),
   };
   return {
-    ...chosen,
+    ...defaultResources,
     containers: allContainers.map((container) => ({
       ...container,
-      isDefault: container === main,
+      isDefault: container === defaultContainer,
       ofPod: podTotal,
     })),
   };

@@ -5,22 +5,24 @@ import { drainAnnotation, readAnnotationWarning } from './node.ts';
 import { SharedResources, type PodResources } from './pod-resources.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
 
-/** The cache is cleared at this size. Values in use stay in the store, and later pods share new entries. */
-const maxPoolSize = 4096;
+/**
+ * The cache is cleared at this size. Pods that were parsed before keep their values, and later pods share new entries.
+ */
+const maxCacheSize = 4096;
 
 /**
  * Interns equal values. JSON parsing allocates new objects and strings for every pod, but the replicas of a workload
  * differ only in their names, so 10,000 pods need a few hundred sets of labels and ports.
  */
 class SharedValues {
-  readonly #pool = new Map<string, object>();
+  readonly #cache = new Map<string, object>();
 
   share<Value extends object>(value: Value): Value {
     const text = JSON.stringify(value);
-    const known = this.#pool.get(text);
-    if (known !== undefined) return known as Value;
-    if (this.#pool.size >= maxPoolSize) this.#pool.clear();
-    this.#pool.set(text, value);
+    const cached = this.#cache.get(text);
+    if (cached !== undefined) return cached as Value;
+    if (this.#cache.size >= maxCacheSize) this.#cache.clear();
+    this.#cache.set(text, value);
     return value;
   }
 }
@@ -51,6 +53,7 @@ export interface PodRecord {
   readonly deletionDeadlineMs: number | undefined;
   /** Set if it has the annotation of `lvs-operator drain server`. */
   readonly isDraining?: true;
+  /** The warning about an annotation of ours that has no effect on the pod, or not the one that its value suggests. */
   readonly annotationWarning?: Problem;
   /** Whether it shares its node's addresses, along with every other host-network pod there. */
   readonly isHostNetwork: boolean;
@@ -63,7 +66,7 @@ export interface PodRecord {
 }
 
 /** Filters out finished pods on the server, because Jobs leave thousands of them behind. */
-export const livePods: ListOptions = { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' };
+export const livePodSelector: ListOptions = { fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed' };
 
 /** Creates a parser that interns labels and resources, which hundreds of pods have in common. Use one per store. */
 export function podParser(): (object: KubeObject) => PodRecord {

@@ -18,6 +18,7 @@ export interface ServiceRecord {
   readonly createdAt: string;
   /** Whether a backup program has marked it as restored. */
   readonly isRestored: boolean;
+  /** What the annotations of other load balancers, and the controller's own record, say about its addresses. */
   readonly hints: AddressHints;
   /** Only the annotations of our API group. */
   readonly annotations: Readonly<Record<string, string>>;
@@ -72,7 +73,7 @@ export interface IngressRecord {
 }
 
 /** Selects LoadBalancer Services on the server. A Service that changes its type leaves the list. */
-export const loadBalancerServices: ListOptions = { fieldSelector: 'spec.type=LoadBalancer' };
+export const loadBalancerServiceSelector: ListOptions = { fieldSelector: 'spec.type=LoadBalancer' };
 
 /** The legacy annotation for source ranges. `spec.loadBalancerSourceRanges` takes precedence. */
 export const sourceRangesAnnotation = 'service.beta.kubernetes.io/load-balancer-source-ranges';
@@ -89,7 +90,7 @@ export function parseService(object: KubeObject): ServiceRecord {
   const fields = fieldsOf(spec);
   const annotations = textMapOf(metadata.annotations);
   const ranges = textsOf(fields.loadBalancerSourceRanges);
-  const affinity = fieldsOf(fieldsOf(fields.sessionAffinityConfig).clientIP).timeoutSeconds;
+  const affinityTimeout = fieldsOf(fieldsOf(fields.sessionAffinityConfig).clientIP).timeoutSeconds;
   const policy = fields.ipFamilyPolicy;
   const loadBalancerIp = textOf(fields.loadBalancerIP);
   const families = textsOf(fields.ipFamilies).filter((family) => family === 'IPv4' || family === 'IPv6');
@@ -113,8 +114,8 @@ export function parseService(object: KubeObject): ServiceRecord {
     healthCheckNodePort: Number(fields.healthCheckNodePort) || undefined,
     affinitySeconds:
       fields.sessionAffinity === 'ClientIP'
-        ? typeof affinity === 'number'
-          ? affinity
+        ? typeof affinityTimeout === 'number'
+          ? affinityTimeout
           : defaultAffinitySeconds
         : undefined,
     sourceRanges: (ranges.length > 0 ? ranges : (annotations[sourceRangesAnnotation] ?? '').split(','))

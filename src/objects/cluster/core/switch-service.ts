@@ -18,9 +18,15 @@ export interface SwitchServiceRecord {
   readonly classUid: string | undefined;
   readonly ports: readonly SwitchPort[];
   readonly selector: Readonly<Record<string, string>>;
-  /** Whether packets are delivered to nodes, which preserves client addresses. */
+  /**
+   * Whether directors deliver packets to nodes instead of pods (`externalTrafficPolicy: Local`), which preserves client
+   * addresses.
+   */
   readonly isToNodes: boolean;
-  /** Whether all new connections have the client's address, because the directors have ended SNAT. */
+  /**
+   * Whether the L7 switches see the client's address on all new connections, because the directors no longer apply
+   * SNAT.
+   */
   readonly keepsClients: boolean;
   /** The port on which each node reports whether it runs an L7 switch. */
   readonly healthCheckNodePort: number | undefined;
@@ -52,8 +58,12 @@ export const switchPodLabels = {
   'app.kubernetes.io/component': 'switch',
 } as const;
 
-/** @param namespace of the L7 switches; a tenant can set these labels in other namespaces */
-export function switchServices(namespace: string): ListOptions {
+/**
+ * Selects the Services of the Gateways.
+ * @param namespace the namespace of the L7 switches. The labels alone are not enough, because a tenant can set them in
+ * other namespaces.
+ */
+export function switchServiceSelector(namespace: string): ListOptions {
   const labelSelector = Object.entries(switchServiceLabels)
     .map(([key, value]) => `${key}=${value}`)
     .join();

@@ -1,6 +1,6 @@
 import type { Condition } from '#api';
 import type { KubeObject } from '#kube';
-import { gatewayObject, type GatewayObject } from './gateway.ts';
+import { readGatewayMetadata, type GatewayObject } from './gateway.ts';
 import { conditionsOf } from '../read-conditions.ts';
 import { fieldsOf, listOf, textOf, type Fields } from '../read-fields.ts';
 
@@ -46,7 +46,7 @@ export function parseBackendTlsPolicy(object: KubeObject): BackendTlsPolicyRecor
   const { targetRefs, validation, options } = fieldsOf(object['spec']);
   const { hostname, caCertificateRefs, wellKnownCACertificates, subjectAltNames } = fieldsOf(validation);
   return {
-    ...gatewayObject(object),
+    ...readGatewayMetadata(object),
     targets: listOf(targetRefs).map((entry) => {
       const { group, kind, name, sectionName } = fieldsOf(entry);
       return {

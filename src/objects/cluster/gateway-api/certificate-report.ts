@@ -12,8 +12,8 @@ import { asModel, fieldsOf, textOf } from '../read-fields.ts';
 export type CertificateReport = ReadonlyMap<string, string>;
 
 /**
- * Release 0.3.0 does not know the keys of `lastGoodKey`. It writes and expects this sentence at the end of a problem
- * instead.
+ * The sentence at the end of a problem that says that the last good certificate is in use. Release 0.3.0 writes and
+ * expects it, because it does not know the keys of `lastGoodKey`.
  */
 export const lastGoodSentence = 'Its last good certificate is in use.';
 
@@ -68,8 +68,11 @@ export const certificateReportFormat: StoredFormat<Readonly<Record<string, strin
   fallback: 'Gateway statuses lack certificate results until an L7 switch writes it again, within a minute.',
 };
 
-/** @param namespace of the L7 switches */
-export function certificateReports(namespace: string): ListOptions {
+/**
+ * Selects the ConfigMap with the report.
+ * @param namespace the namespace of the L7 switches
+ */
+export function certificateReportSelector(namespace: string): ListOptions {
   return { namespace, fieldSelector: `metadata.name=${certificateReportName}` };
 }
 
@@ -91,18 +94,18 @@ export function formatCertificateReport(report: CertificateReport): Readonly<Rec
   );
   if (text.length <= maxReportLength) return { [dataKey]: text };
   const lengths = new Map<string, number>();
-  for (const [secret, problem] of report) {
-    const namespace = namespaceOf(secret);
-    lengths.set(namespace, (lengths.get(namespace) ?? 0) + secret.length + problem.length);
+  for (const [key, problem] of report) {
+    const namespace = namespaceOf(key);
+    lengths.set(namespace, (lengths.get(namespace) ?? 0) + key.length + problem.length);
   }
   const [largestNamespace] = [...lengths].toSorted(([, a], [, b]) => b - a)[0] ?? [];
   return formatCertificateReport(
-    new Map([...report].filter(([secret]) => namespaceOf(secret) !== largestNamespace)),
+    new Map([...report].filter(([key]) => namespaceOf(key) !== largestNamespace)),
   );
 }
 
-function namespaceOf(secret: string): string {
-  return parseObjectKey(secret).namespace ?? '';
+function namespaceOf(key: string): string {
+  return parseObjectKey(key).namespace ?? '';
 }
 
 /** Returns an empty report if the document is corrupt or has a newer version. */

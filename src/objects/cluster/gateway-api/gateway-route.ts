@@ -1,6 +1,6 @@
 import { parseSourceRanges, routeRangesAnnotation, type Condition, type SourceRanges } from '#api';
 import type { KubeObject } from '#kube';
-import { gatewayObject, type GatewayObject } from './gateway.ts';
+import { readGatewayMetadata, type GatewayObject } from './gateway.ts';
 import { conditionsOf } from '../read-conditions.ts';
 import { fieldsOf, listOf, textOf, type Fields } from '../read-fields.ts';
 import { gatewayType } from '../resource-types.ts';
@@ -64,6 +64,7 @@ export interface BackendRef {
   readonly weight: number;
 }
 
+/** Creates the parser for TCPRoutes or UDPRoutes. It reads only the first rule. */
 export function layer4RouteParser(kind: Layer4Route['kind']): (object: KubeObject) => Layer4Route {
   return (object) => {
     const route = parseGatewayRoute(kind, object);
@@ -79,7 +80,7 @@ export function layer4RouteParser(kind: Layer4Route['kind']): (object: KubeObjec
 }
 
 export function parseGatewayRoute(kind: string, object: KubeObject): GatewayRoute {
-  const route = gatewayObject(object);
+  const route = readGatewayMetadata(object);
   const ranges = textOf(fieldsOf(object.metadata['annotations'])[routeRangesAnnotation]);
   return {
     ...route,
@@ -112,15 +113,15 @@ export function parseBackendRef(backend: Fields, { namespace }: Pick<GatewayRout
   };
 }
 
-function parseParentRef(written: Fields, { namespace }: Pick<GatewayRoute, 'namespace'>): ParentRef {
-  const { port } = written;
+function parseParentRef(writtenRef: Fields, { namespace }: Pick<GatewayRoute, 'namespace'>): ParentRef {
+  const { port } = writtenRef;
   return {
-    group: textOf(written['group']) ?? gatewayType.group,
-    kind: textOf(written['kind']) ?? gatewayType.kind,
-    namespace: textOf(written['namespace']) ?? namespace,
-    name: textOf(written['name']) ?? '',
-    sectionName: textOf(written['sectionName']),
+    group: textOf(writtenRef['group']) ?? gatewayType.group,
+    kind: textOf(writtenRef['kind']) ?? gatewayType.kind,
+    namespace: textOf(writtenRef['namespace']) ?? namespace,
+    name: textOf(writtenRef['name']) ?? '',
+    sectionName: textOf(writtenRef['sectionName']),
     port: typeof port === 'number' ? port : undefined,
-    written,
+    written: writtenRef,
   };
 }

@@ -16,7 +16,7 @@ import type { ReferredObject } from './reference-grant.ts';
 import { gatewayType, secretType } from '../resource-types.ts';
 
 /** The name of this controller in GatewayClasses and in route statuses. */
-export const gatewayController = 'networking.lvs-operator.io/gateway';
+export const gatewayControllerName = 'networking.lvs-operator.io/gateway';
 
 /** The metadata that we read from every Gateway API object. */
 export interface GatewayObject {
@@ -45,19 +45,23 @@ export interface ParametersRef {
 }
 
 export interface GatewayRecord extends GatewayObject {
-  /** What the administrator allows its listeners. @default defaultQuotas */
+  /**
+   * The limits on its listeners, ports, certificates and routes, as the administrator has configured them. @default
+   * defaultQuotas
+   */
   readonly quotas?: Quotas | undefined;
   /** Whether it is being deleted. A finalizer may keep it for a while. */
   readonly isDeleting: boolean;
   /** Whether a backup program has marked it as restored. */
   readonly isRestored: boolean;
+  /** What the annotations of other load balancers say about its addresses. */
   readonly hints: AddressHints;
   /** The keys of `spec.infrastructure.annotations` that look like settings for us, but have no effect there. */
   readonly misplacedAnnotations: readonly string[];
   /** Only the annotations of our API group. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly className: string;
-  /** The entries of `spec.addresses` that are served. With `restrictedRoutability`, these are not all. */
+  /** The entries of `spec.addresses` that are served. If `restrictedRoutability` is set, some entries are left out. */
   readonly addresses: readonly GatewayAddress[];
   /** The fields that ask for an address which only some clients can reach, such as `spec.addresses[0].routability`. */
   readonly restrictedRoutability?: readonly string[];
@@ -126,7 +130,10 @@ export interface ListenerTls {
   readonly certificateRefs: readonly ReferredObject[];
   /** The keys of the options that we do not support. */
   readonly options: readonly string[];
-  /** Its `frontendValidation`, which the experimental CRDs had instead of the Gateway's `spec.tls` until 1.3. */
+  /**
+   * The listener's `frontendValidation`. Until Gateway API 1.3, the experimental CRDs had this field instead of the
+   * Gateway's `spec.tls`.
+   */
   readonly validation?: ClientValidation;
   /** Whether it also presents the certificates of its Ingresses. */
   readonly isForIngresses?: true;
@@ -159,7 +166,7 @@ export interface ListenerStatus {
 export function parseGatewayClass(object: KubeObject): GatewayClassRecord {
   const spec = fieldsOf(object['spec']);
   return {
-    ...gatewayObject(object),
+    ...readGatewayMetadata(object),
     controllerName: textOf(spec['controllerName']) ?? '',
     parametersRef: parametersRefOf(spec),
     conditions: conditionsOf(object['status']),
@@ -176,7 +183,7 @@ export function parseGateway(object: KubeObject): GatewayRecord {
   const { attachedListenerSets } = status;
   const infrastructureAnnotations = textMapOf(fieldsOf(spec['infrastructure'])['annotations']);
   return {
-    ...gatewayObject(object),
+    ...readGatewayMetadata(object),
     isDeleting: typeof metadata['deletionTimestamp'] === 'string',
     isRestored: isRestored(metadata),
     hints: parseAddressHints(metadata, infrastructureAnnotations),
@@ -207,7 +214,7 @@ export function parseGateway(object: KubeObject): GatewayRecord {
 }
 
 export function parseListenerSet(object: KubeObject): ListenerSetRecord {
-  const set = gatewayObject(object);
+  const set = readGatewayMetadata(object);
   const { parentRef, listeners } = fieldsOf(object['spec']);
   const status = fieldsOf(object['status']);
   const { group, kind } = gatewayType;
@@ -228,7 +235,7 @@ export const listenerSetIndexes = {
   namespace: ({ namespace }: ListenerSetRecord) => [namespace],
 };
 
-export function gatewayObject({ metadata }: KubeObject): GatewayObject {
+export function readGatewayMetadata({ metadata }: KubeObject): GatewayObject {
   const { generation } = metadata;
   return {
     namespace: metadata.namespace ?? '',
@@ -252,14 +259,14 @@ function parametersRefOf(fields: Fields): ParametersRef | undefined {
 }
 
 function parseGatewayTls({ frontend, backend }: Fields, namespace: string): GatewayTls {
-  const { default: byDefault, perPort } = fieldsOf(frontend);
+  const { default: defaultTls, perPort } = fieldsOf(frontend);
   const validationOf = (tls: unknown): ClientValidation | undefined => {
     const { validation } = fieldsOf(tls);
     return validation === undefined ? undefined : parseValidation(fieldsOf(validation), namespace);
   };
   const { clientCertificateRef } = fieldsOf(backend);
   return {
-    validation: validationOf(byDefault),
+    validation: validationOf(defaultTls),
     ports: listOf(perPort).map((entry) => {
       const { port, tls } = fieldsOf(entry);
       return { port: typeof port === 'number' ? port : 0, validation: validationOf(tls) };
@@ -330,13 +337,16 @@ function parseListener(
   };
 }
 
-/** Templates and the defaults of a CRD can leave `{}` or `{ requests: [] }`. */
+/**
+ * Whether a value has only empty lists and mappings. Templates and the defaults of a CRD can leave `{}` or `{ requests:
+ * [] }`.
+ */
 function isEmpty(value: unknown): boolean {
   if (Array.isArray(value)) return value.length === 0;
   return Object.values(fieldsOf(value)).every(isEmpty);
 }
 
-/** @param namespace of the Gateway, which is the default */
+/** @param namespace the namespace of the Gateway, which is the default for references */
 function parseTls(
   { mode, certificateRefs, options, frontendValidation }: Fields,
   namespace: string,

@@ -1,5 +1,5 @@
 import {
-  isGuarded,
+  hasAuthFilter,
   listClosedMatches,
   listExternalAuth,
   parseRouteRule,
@@ -20,7 +20,7 @@ export interface HttpRoute extends GatewayRoute {
   readonly rules: readonly HttpRouteRuleRecord[];
   /** The backends and authorization servers of all supported rules. */
   readonly backendRefs: readonly BackendRef[];
-  /** Set if the route is a part of the Ingress with its name. */
+  /** Set if the route was translated from the Ingress of the same name. */
   readonly ingress?: IngressOrigin;
 }
 
@@ -42,17 +42,17 @@ export interface IngressOrigin {
    */
   readonly lacksRedirect?: boolean;
   /**
-   * The path prefixes that get an error on the whole host, for all its Ingresses. ingress-nginx protects them by this
-   * annotation, which we do not support.
+   * Set if the Ingress has an annotation that we do not support, by which ingress-nginx protects paths on the whole
+   * host. Requests whose path begins with one of `starts` then get an error, for all Ingresses of that host.
    */
   readonly hostClosure?: { readonly annotation: string; readonly starts: readonly string[] } | undefined;
   /** Whether its class lets namespaces share a host. */
   readonly sharesHosts?: boolean | undefined;
-  /** The protections that can deny a client, such as `login` and `source ranges`. */
+  /** The names of the checks that can deny a client, such as `login` and `source ranges`. */
   readonly protections?: readonly string[];
   /** The other names (server aliases) that its host has in ingress-nginx. */
   readonly aliases?: readonly string[] | undefined;
-  /** Whether the route is for one of those aliases. It then only gives an error for the protected paths. */
+  /** Whether the route is for one of the `aliases`. It then only gives an error for the protected paths. */
   readonly isAlias?: boolean;
   /** The backend that gets the TLS connections of its host, if the listener allows that. */
   readonly passthrough?: BackendRef | undefined;
@@ -60,7 +60,7 @@ export interface IngressOrigin {
   readonly problems?: readonly Problem[];
   /** The clients that get 403. */
   readonly deniedRanges?: readonly Cidr[] | undefined;
-  /** The annotations of its Ingress. Those of a canary Ingress are compared with them. */
+  /** The annotations of its Ingress, with which those of a canary Ingress for the same host are compared. */
   readonly annotations?: Readonly<Record<string, string>>;
   /** Set for a canary Ingress. Its route has no rules and no listeners, and only adds backends to other rules. */
   readonly canary?: Canary & { readonly paths: readonly CanaryPath[] };
@@ -70,7 +70,10 @@ export interface CanaryPath extends Pick<WrittenPath, 'path' | 'pathType'> {
   readonly backend: BackendRef;
 }
 
-/** A path of an Ingress. Its rules for HTTP and HTTPS share this object. */
+/**
+ * A path as it is written in an Ingress. The route rules for HTTP and HTTPS that are translated from it share this
+ * object.
+ */
 export interface WrittenPath {
   readonly path: string;
   /** `Default` for a default backend. */
@@ -79,7 +82,7 @@ export interface WrittenPath {
   readonly isPattern: boolean;
   /** Whether the Ingress restricts its clients, for example by a login or source ranges. */
   readonly isProtected: boolean;
-  /** What it matches by itself, or undefined if it gets no requests. */
+  /** The HTTP match for this path alone, or undefined if the path gets no requests. */
   readonly match: Omit<HttpRouteMatch, 'headers' | 'queryParams'> | undefined;
   /** Set if the path is protected but not supported: requests that begin with this text get an error. */
   readonly closedStart?: string | undefined;
@@ -88,11 +91,15 @@ export interface WrittenPath {
 export type HttpRouteRuleRecord = {
   /** Whether the rule restricts its clients, by a login or source ranges. No wider rule may then get its requests. */
   readonly isProtected?: boolean;
+  /** The path of the Ingress from which the rule was translated, if any. */
   readonly written?: WrittenPath;
 } & (
   | {
       readonly kind: 'supported';
-      /** Its `backendRefs` have weights and filters. What they refer to is in the list below, in the same order. */
+      /**
+       * The `backendRefs` of this rule have only weights and filters. Their targets are in the field `backendRefs`
+       * below, in the same order.
+       */
       readonly rule: HttpRouteRule;
       readonly backendRefs: readonly BackendRef[];
       /** The servers of its ExternalAuth filters, in the order of `listExternalAuth`. @default none */
@@ -102,12 +109,16 @@ export type HttpRouteRuleRecord = {
   | {
       readonly kind: 'unsupported';
       readonly message: string;
-      /** Its matches without a backend, so that their requests fail. Undefined if no match is supported. */
+      /**
+       * A rule with the same matches but no backend, so that their requests fail. Undefined if no match is supported.
+       */
       readonly closed: HttpRouteRule | undefined;
     }
 );
 
-/** Returns the rule that gets the requests of a record. */
+/**
+ * Returns the rule that gets the requests of a record. For an unsupported rule, that is the one that makes them fail.
+ */
 export function ruleOf(record: HttpRouteRuleRecord): HttpRouteRule | undefined {
   return record.kind === 'supported' ? record.rule : record.closed;
 }
@@ -131,12 +142,12 @@ function parseRoute(kind: HttpRoute['kind'], object: KubeObject): HttpRoute {
     kind,
     hostnames: textsOf(hostnames),
     rules,
-    backendRefs: rules.flatMap(listRefs),
+    backendRefs: rules.flatMap(listRuleServices),
   };
 }
 
 /** Returns all Services that a rule needs. */
-export function listRefs(rule: HttpRouteRuleRecord): readonly BackendRef[] {
+export function listRuleServices(rule: HttpRouteRuleRecord): readonly BackendRef[] {
   return rule.kind === 'supported' ? [...rule.backendRefs, ...(rule.authRefs ?? [])] : [];
 }
 
@@ -147,7 +158,7 @@ function parseRule(
 ): HttpRouteRuleRecord {
   const backends = listOf(rule['backendRefs']).map(fieldsOf);
   const parsed = parseRouteRule(route.kind, rule);
-  const protection = (route.sourceRanges !== undefined || isGuarded(rule)) && { isProtected: true };
+  const protection = (route.sourceRanges !== undefined || hasAuthFilter(rule)) && { isProtected: true };
   if (parsed.ok)
     return {
       ...protection,
@@ -156,6 +167,7 @@ function parseRule(
       backendRefs: backends.map((backend) => parseBackendRef(backend, route)),
       authRefs: listExternalAuth(parsed.value).map(({ backendRef }) => parseBackendRef(backendRef, route)),
     };
+  // The requests of an unsupported rule must get an error, or a wider rule would serve them without its filters.
   const matches = listClosedMatches(route.kind, rule, route.sourceRanges !== undefined);
   const closedRule = matches.length === 0 ? undefined : parseRouteRule(route.kind, { matches });
   const messages = parsed.problems.map(({ message }) => message);

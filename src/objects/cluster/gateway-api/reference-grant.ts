@@ -62,15 +62,15 @@ export function mayRefer(
   if (from.namespace === to.namespace) return true;
   for (const grant of grants) {
     if (grant.namespace !== to.namespace) continue;
-    const isFrom = grant.from.some(
+    const allowsSource = grant.from.some(
       ({ group, kind, namespace }) =>
         group === from.group && kind === from.kind && namespace === from.namespace,
     );
-    const isTo = grant.to.some(
+    const allowsTarget = grant.to.some(
       ({ group, kind, name }) =>
         group === to.group && kind === to.kind && (name === undefined || name === to.name),
     );
-    if (isFrom && isTo) return true;
+    if (allowsSource && allowsTarget) return true;
   }
   return false;
 }

@@ -2,7 +2,7 @@ import type { KubeObject, ListOptions, ResourceType } from '#kube';
 import { fieldsOf, listOf } from '../read-fields.ts';
 import { httpRouteType } from '../resource-types.ts';
 
-export const definitionType: ResourceType = {
+export const crdType: ResourceType = {
   group: 'apiextensions.k8s.io',
   version: 'v1',
   kind: 'CustomResourceDefinition',
@@ -10,14 +10,17 @@ export const definitionType: ResourceType = {
   isNamespaced: false,
 };
 
-export const httpRouteDefinition: ListOptions = {
+export const httpRouteCrdSelector: ListOptions = {
   fieldSelector: `metadata.name=${httpRouteType.plural}.${httpRouteType.group}`,
 };
 
 const retryPath = 'schema.openAPIV3Schema.properties.spec.properties.rules.items.properties.retry'.split('.');
 
-/** The CRD of the standard channel lacks `retry`, and the API server then drops that field. */
-export function parseRouteDefinition({ spec }: KubeObject): { readonly hasRetries: boolean } {
+/**
+ * Reads whether the cluster's HTTPRoute CRD has the field `retry`. The CRD of the Gateway API's standard channel lacks
+ * it, and the API server then drops that field from routes.
+ */
+export function parseHttpRouteCrd({ spec }: KubeObject): { readonly hasRetries: boolean } {
   const version = listOf(fieldsOf(spec)['versions']).find(
     (candidate) => fieldsOf(candidate)['name'] === httpRouteType.version,
   );

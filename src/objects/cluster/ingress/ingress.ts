@@ -1,14 +1,14 @@
 import { apiGroup as ownGroup, routeRangesAnnotation } from '#api';
 import { objectKey } from '#base';
 import type { KubeObject, V1Ingress, V1IngressBackend, V1IngressClass, V1IngressRule } from '#kube';
-import { gatewayObject, type GatewayObject } from '../gateway-api/gateway.ts';
+import { readGatewayMetadata, type GatewayObject } from '../gateway-api/gateway.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf, type Fields } from '../read-fields.ts';
 import { gatewayType } from '../resource-types.ts';
 
 export interface IngressClassRecord {
   readonly name: string;
   readonly controller: string;
-  /** Whether it also has the Ingresses that name no class. */
+  /** Whether the Ingresses that name no class also belong to this class. */
   readonly isDefault: boolean;
   /** The Gateway in its parameters, as `namespace/name`. */
   readonly gateway: string | undefined;
@@ -38,7 +38,10 @@ export interface Ingress extends GatewayObject {
   readonly tls: readonly { readonly hosts: readonly string[]; readonly secretName: string | undefined }[];
   /** The addresses and host names in its status. */
   readonly addresses: readonly string[];
-  /** Why its manifest file cannot be served. An API server stores no such object. */
+  /**
+   * For an Ingress from a manifest file: the errors in its spec, because of which it cannot be served. An API server
+   * would not store such an object.
+   */
   readonly mistakes?: readonly string[];
 }
 
@@ -90,9 +93,9 @@ export function parseIngress(object: KubeObject): Ingress {
   const { metadata, spec, status } = asModel<V1Ingress>(object);
   const { ingressClassName, rules, defaultBackend, tls } = fieldsOf(spec);
   const annotations = textMapOf(metadata.annotations);
-  const published = listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).map(fieldsOf);
+  const statusEntries = listOf(fieldsOf(fieldsOf(status).loadBalancer).ingress).map(fieldsOf);
   return {
-    ...gatewayObject(object),
+    ...readGatewayMetadata(object),
     className: textOf(ingressClassName) ?? annotations['kubernetes.io/ingress.class'] ?? '',
     annotations: Object.fromEntries(
       Object.entries(annotations).filter(
@@ -107,7 +110,7 @@ export function parseIngress(object: KubeObject): Ingress {
         hosts: textsOf(hosts),
         secretName: textOf(secretName) || undefined,
       })),
-    addresses: published.flatMap(({ ip, hostname }) => textOf(ip) ?? textOf(hostname) ?? []),
+    addresses: statusEntries.flatMap(({ ip, hostname }) => textOf(ip) ?? textOf(hostname) ?? []),
   };
 }
 

@@ -1,4 +1,4 @@
-import { routedMasterId } from '#api';
+import { routedElectionVrid } from '#api';
 import type { IpAddress } from '#base';
 import type { ObservedAddress } from '#host-network';
 import { lifetimeSeconds } from '../addresses/address-lifetimes.ts';
@@ -32,7 +32,9 @@ export class RoutedElection {
   findMaster(hostAddresses: readonly ObservedAddress[]): 'This' | 'Other' | undefined {
     const { electsRoutedMaster, keepalived, policy } = this.#router;
     if (!electsRoutedMaster || !keepalived.isRunning) return undefined;
-    return isMasterOf(routedMasterId(policy.configuration.virtualRouterId), hostAddresses) ? 'This' : 'Other';
+    return isMasterOf(routedElectionVrid(policy.configuration.virtualRouterId), hostAddresses)
+      ? 'This'
+      : 'Other';
   }
 
   /**

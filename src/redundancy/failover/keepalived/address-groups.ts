@@ -1,7 +1,7 @@
 import {
   matchesLabels,
-  preferenceId,
-  routedMasterId,
+  priorityElectionVrid,
+  routedElectionVrid,
   type AddressPoolResource,
   type DirectorConfiguration,
 } from '#api';
@@ -65,7 +65,7 @@ export function groupAddresses(
   const { virtualRouterId: firstId, instances = [] } = settings;
   const takenIds = new Set([
     firstId,
-    routedMasterId(firstId),
+    routedElectionVrid(firstId),
     ...instances.map((instance) => instance.virtualRouterId),
   ]);
   const takeFreeId = (wanted: number): number | undefined => {
@@ -92,7 +92,7 @@ export function groupAddresses(
   }
   const configure = (instance: Omit<GroupSettings, 'instances' | 'gatewayAddresses'>): AddressGroup => {
     const { virtualRouterId, priority = settings.priority, preempt = settings.preempt ?? true } = instance;
-    const id = takeFreeId(preferenceId(virtualRouterId));
+    const id = takeFreeId(priorityElectionVrid(virtualRouterId));
     if (priority === undefined || id === undefined) return { preferredDirectors: [], virtualRouterId };
     return {
       preferredDirectors: [],

@@ -1,4 +1,4 @@
-import { routedMasterId, type DirectorConfiguration } from '#api';
+import { routedElectionVrid, type DirectorConfiguration } from '#api';
 import {
   formatCidr,
   ipBits,
@@ -162,7 +162,7 @@ export function findRoutedMaster(
   const others = directors.filter((other) => other !== ip && ipFamily(other) === ipFamily(ip));
   return others.length === 0
     ? undefined
-    : { virtualRouterId: routedMasterId(virtualRouterId), others, commands };
+    : { virtualRouterId: routedElectionVrid(virtualRouterId), others, commands };
 }
 
 /** Whether a configuration from `formatKeepalivedConfiguration` elects a routed master. */

@@ -11,7 +11,7 @@ import {
   serviceType,
   switchPodLabels,
   virtualServiceType,
-  parseRouteDefinition,
+  parseHttpRouteCrd,
   type SwitchServiceRecord,
 } from '#cluster';
 import type { KubeObject, ResourceType } from '#kube';
@@ -58,7 +58,7 @@ onEveryServer(
       );
       assert.deepEqual(
         [definition, definition.replaceAll('"retry"', '"other"')].map(
-          (text) => parseRouteDefinition(JSON.parse(text)).hasRetries,
+          (text) => parseHttpRouteCrd(JSON.parse(text)).hasRetries,
         ),
         [true, false],
       );

@@ -5,7 +5,7 @@ import {
   podType,
   serviceType,
   switchPodLabels,
-  switchServices,
+  switchServiceSelector,
 } from '#cluster';
 import type { KubeClient, KubeObject } from '#kube';
 
@@ -21,7 +21,7 @@ export const switchPod = { name: 'lvs-switch-1', ip: '10.8.9.1' };
 
 /** Does what Kubernetes does for a pod of the L7 switch: lists it behind the Service of each Gateway. */
 export async function listSwitchPod(client: KubeClient, namespace: string, isReady = true): Promise<void> {
-  const { items } = await client.listPage(serviceType, switchServices(namespace), {});
+  const { items } = await client.listPage(serviceType, switchServiceSelector(namespace), {});
   if (items.length === 0) return;
   const options = { fieldManager: 'kubernetes', isForced: true };
   const { name, ip } = switchPod;

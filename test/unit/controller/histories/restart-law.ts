@@ -8,7 +8,7 @@ import { objectKey } from '#base';
 import * as types from '#cluster';
 import { makeCertificate } from '#http-server';
 import { isKubeError, type KubeObject, type ResourceType } from '#kube';
-import { isProgress } from '#api';
+import { isProgressCondition } from '#api';
 import { Environment } from '../../../apiserver/environment.ts';
 import { sleep, time } from '../../lib/kube/own-time.ts';
 import type { Raw, StartOptions } from '../cluster-rig.ts';
@@ -112,7 +112,7 @@ export async function checkHistory(seed: number, rounds: number): Promise<void> 
 /** Reconciling turns into Stalled by time alone, which may happen during a restart. */
 function withoutDeadline(status: unknown): unknown {
   return JSON.parse(JSON.stringify(status ?? {}), (_, value) =>
-    isProgress(value ?? {}) ? { reason: value.reason, message: value.message } : value,
+    isProgressCondition(value ?? {}) ? { reason: value.reason, message: value.message } : value,
   );
 }
 

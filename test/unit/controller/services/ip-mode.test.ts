@@ -21,7 +21,11 @@ function listModes(
   const counts = { realServers: 1, serving: 1, draining: 0, directors: 1, programmed: count };
   const status = { addresses: [{ ip, since: now }], conditions, counts };
   const { loadBalancer } = serviceStatus(
-    { ingress: published ? [{ ip, ipMode: published }] : [], ipFamilies: ['IPv4'], hints: { assigned: [] } },
+    {
+      ingress: published ? [{ ip, ipMode: published }] : [],
+      ipFamilies: ['IPv4'],
+      hints: { assignedAddresses: [] },
+    },
     {
       virtualService: { ...virtualService('web', spec), metadata: { generation }, status },
       problems: [],

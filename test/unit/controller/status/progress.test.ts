@@ -1,7 +1,7 @@
 // It moves the clock, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
-import { requeueAtDeadline, withProgress, type Condition } from '#api';
+import { requeueAtDeadline, withProgressCondition, type Condition } from '#api';
 import { formatTime } from '#base';
 import { podType, realServerType } from '#cluster';
 import { Environment } from '../../../apiserver/environment.ts';
@@ -11,7 +11,7 @@ import { sleep, time } from '../../lib/kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 function at(seconds: number, reason: string, stored: readonly Condition[] = [], observedGeneration = 1) {
-  return withProgress(
+  return withProgressCondition(
     stored,
     { reason, message: '', observedGeneration },
     { stored, now: formatTime(seconds * 1000) },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { defaultQuotas, gatewayController, makeQuotas, parseGateway, parseHttpRoute } from '#cluster';
+import { defaultQuotas, gatewayControllerName, makeQuotas, parseGateway, parseHttpRoute } from '#cluster';
 import { findNamespacesOverQuota, findRoutesOverQuota } from '../../../../src/l7/gateway/route-limits.ts';
 import { measureRoutes } from '../../../../src/l7/gateway/route-size.ts';
 
@@ -149,7 +149,7 @@ const accepted = (one: Route, generation = 1, gateway = 'site'): Route => ({
   parents: [
     {
       parentRef: { namespace: 'shop', name: gateway },
-      controllerName: gatewayController,
+      controllerName: gatewayControllerName,
       conditions: [
         {
           type: 'Accepted',

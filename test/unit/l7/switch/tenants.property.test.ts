@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import fc from 'fast-check';
-import { gatewayController, makeQuotas, parseGateway, parseHttpRoute, type HttpRoute } from '#cluster';
+import { gatewayControllerName, makeQuotas, parseGateway, parseHttpRoute, type HttpRoute } from '#cluster';
 import {
   attachRoutes,
   findNamespacesOverQuota,
@@ -101,7 +101,7 @@ class Cluster {
       const parents = route.parentRefs.map((parentRef) => {
         const status = served.has(`${parentRef.name} ${other}`) ? 'True' : 'False';
         const conditions = [{ type: 'Accepted', status, observedGeneration: route.generation }];
-        return { parentRef, controllerName: gatewayController, conditions };
+        return { parentRef, controllerName: gatewayControllerName, conditions };
       });
       this.routes.set(other, { ...route, parents });
     }

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { before, beforeEach, it } from 'node:test';
 import {
   apiGroup,
-  describeRealServerStatus,
-  describeVirtualServiceStatus,
+  withRealServerSummaries,
+  withVirtualServiceSummaries,
   readRealServerStatus,
   readVirtualServiceStatus,
   apiVersion,
@@ -88,7 +88,7 @@ onRealServer(
           conditions: [ready],
         },
       });
-      await setStatus('lvsvs/frontend', describeVirtualServiceStatus(service));
+      await setStatus('lvsvs/frontend', withVirtualServiceSummaries(service));
       const [head, ...rows] = rowsOf(await good('get', 'lvsvs', '-o', 'wide'));
       const row = rows.find(([name]) => name === 'frontend');
       assert.deepEqual(head?.slice(0, 9), [
@@ -116,7 +116,7 @@ onRealServer(
       const realServer = readRealServerStatus({
         status: { counts: { endpoints: 3, serving: 2, draining: 1 }, conditions: [ready] },
       });
-      await setStatus('lvsrs/frontend', describeRealServerStatus(realServer));
+      await setStatus('lvsrs/frontend', withRealServerSummaries(realServer));
       const [, servers] = rowsOf(await good('get', 'lvsrs', 'frontend'));
       assert.deepEqual(servers?.slice(0, 6), ['frontend', 'frontend', '100', 'Enabled', '2/3', 'True']);
     });

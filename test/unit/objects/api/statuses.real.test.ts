@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import {
-  describeRealServerStatus,
-  describeVirtualServiceStatus,
+  withRealServerSummaries,
+  withVirtualServiceSummaries,
   parseResource,
   readRealServerStatus,
   readVirtualServiceStatus,
@@ -29,15 +29,12 @@ onRealServer(
         'VirtualService',
         withStatus(
           virtualService(),
-          describeVirtualServiceStatus(readVirtualServiceStatus({ status: virtualServiceStatus })),
+          withVirtualServiceSummaries(readVirtualServiceStatus({ status: virtualServiceStatus })),
         ),
       ],
       [
         'RealServer',
-        withStatus(
-          realServer(),
-          describeRealServerStatus(readRealServerStatus({ status: realServerStatus })),
-        ),
+        withStatus(realServer(), withRealServerSummaries(readRealServerStatus({ status: realServerStatus }))),
       ],
       ['AddressPool', withStatus(addressPool(), poolStatus)],
       ['Director', withStatus(director(), directorStatus)],

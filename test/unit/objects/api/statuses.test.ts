@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import {
-  describeRealServerStatus,
-  describeVirtualServiceStatus,
+  withRealServerSummaries,
+  withVirtualServiceSummaries,
   readAddressPoolStatus,
   readDirectorStatus,
   readRealServerStatus,
@@ -88,7 +88,7 @@ describe('a status', () => {
 
 describe('the texts for columns', () => {
   it('say addresses, ports and shares', () => {
-    const { addressList, portList, realServersReady, directorsReady } = describeVirtualServiceStatus(
+    const { addressList, portList, realServersReady, directorsReady } = withVirtualServiceSummaries(
       readVirtualServiceStatus({ status: virtualServiceStatus }),
     );
     assert.deepEqual(
@@ -96,7 +96,7 @@ describe('the texts for columns', () => {
       ['192.0.2.10,2001:db8::10', '80/TCP,10000-20000/UDP', '2/3', '1/2'],
     );
     assert.equal(
-      describeRealServerStatus(readRealServerStatus({ status: realServerStatus })).endpointsReady,
+      withRealServerSummaries(readRealServerStatus({ status: realServerStatus })).endpointsReady,
       '2/3',
     );
   });
@@ -108,13 +108,13 @@ describe('the texts for columns', () => {
       { protocol: 'UDP', port: 53 },
       { protocol: 'TCP', port: 53 },
     ];
-    const { portList } = describeVirtualServiceStatus(readVirtualServiceStatus({ status: { ports } }));
+    const { portList } = withVirtualServiceSummaries(readVirtualServiceStatus({ status: { ports } }));
     assert.equal(portList, '80,443/TCP,53/UDP,53/TCP');
   });
 
   it('fit their fields at their longest', () => {
     const ip = (index: number) => `2001:db8:ffff:ffff:ffff:ffff:ffff:${(0xf000 + index).toString(16)}`;
-    const status = describeVirtualServiceStatus(
+    const status = withVirtualServiceSummaries(
       readVirtualServiceStatus({
         status: {
           addresses: Array.from({ length: 16 }, (_, index) => ({ ip: ip(index), since: time })),

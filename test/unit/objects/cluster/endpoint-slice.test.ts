@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { endpointSliceIndexes, canRespond, parseEndpointSlice, type EndpointSliceRecord } from '#cluster';
+import { endpointSliceIndexes, canGetClients, parseEndpointSlice, type EndpointSliceRecord } from '#cluster';
 
 function parse(object: Readonly<Record<string, unknown>>): EndpointSliceRecord {
   return parseEndpointSlice({
@@ -34,7 +34,7 @@ describe('a record of an EndpointSlice', () => {
     const { endpoints } = parse({
       endpoints: given.map((one, index) => ({ addresses: [`10.0.0.${index + 1}`], conditions: one })),
     });
-    assert.deepEqual(endpoints.map(canRespond), [false, true, true]);
+    assert.deepEqual(endpoints.map(canGetClients), [false, true, true]);
   });
   for (const [given, expected] of conditions) {
     it(`reads the conditions ${JSON.stringify(given)} as "${expected}"`, () => {

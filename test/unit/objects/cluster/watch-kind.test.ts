@@ -5,7 +5,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { isLvsError } from '#base';
 import {
-  apiServerSlices,
+  apiServerSliceSelector,
   connectCluster,
   endpointSliceType,
   nodeType,
@@ -80,7 +80,7 @@ describe('a kind that is watched', () => {
       type: endpointSliceType,
       parse: parseApiServerSlice,
       logger,
-      ...apiServerSlices,
+      ...apiServerSliceSelector,
     });
     slices.start();
     t.after(() => slices.stop());

@@ -9,7 +9,7 @@ import { gatewaySpecSchema } from '../../../../../src/objects/api/gateway/gatewa
 import { httpRouteSpecSchema } from '../../../../../src/objects/api/http-route/http-route.ts';
 import { realServerSliceSpecSchema } from '../../../../../src/objects/api/real-server/real-server-slice.ts';
 import { realServerSpecSchema } from '../../../../../src/objects/api/real-server/real-server.ts';
-import { compiled } from '../../../../../src/objects/api/schema/compiled.ts';
+import { compileIfFrequent } from '../../../../../src/objects/api/schema/compiled.ts';
 import { namespacedMetadataSchema } from '../../../../../src/objects/api/schema/metadata.ts';
 import { virtualServiceStatusSchema } from '../../../../../src/objects/api/virtual-service/virtual-service-status.ts';
 import { virtualServiceSpecSchema } from '../../../../../src/objects/api/virtual-service/virtual-service.ts';
@@ -53,7 +53,7 @@ function parseJson(text: string): unknown {
 describe('a compiled schema', () => {
   for (const [name, [schema, samples]] of Object.entries(cases))
     it(`gives the same values and problems: ${name}`, () => {
-      const fast = Array.from({ length: 100 }, () => compiled(schema)).at(-1) ?? assert.fail();
+      const fast = Array.from({ length: 100 }, () => compileIfFrequent(schema)).at(-1) ?? assert.fail();
       assert.notEqual(fast, schema);
       fuzz({
         samples: samples.map((sample) => JSON.stringify(sample ?? null)),

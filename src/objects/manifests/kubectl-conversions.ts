@@ -8,9 +8,11 @@ type Result = { readonly ok: true } | { readonly ok: false; readonly problems: r
 const maxRounds = 3;
 
 /**
- * Parses an object. Where it is rejected for a form that kubectl or the API server would have converted, it converts
- * that field of `value` in place and tries again. What is valid as written never changes its meaning.
- * @param ambiguous the scalars of the object, with paths from its root
+ * Parses an object. If a field is rejected for a value that kubectl or the API server would have converted, such as
+ * `yes` for true or `null` for an omitted field, it converts that field of `value` in place and tries again. What is
+ * valid as written never changes its meaning.
+ * @param ambiguous the scalars that kubectl (YAML 1.1) reads differently from us (YAML 1.2), with paths from the root
+ * of the object
  * @returns the result, and the ambiguous scalars that were left as they are
  */
 export function parseAsKubectl<Parsed extends Result>(
@@ -33,7 +35,10 @@ export function parseAsKubectl<Parsed extends Result>(
   return { result, ambiguous: [...remainingScalars.values()] };
 }
 
-/** @returns whether the field has changed */
+/**
+ * Converts the field of one problem as kubectl or the API server would.
+ * @returns whether the field has changed
+ */
 function convert(
   root: unknown,
   { path, reason, expected }: FieldProblem,
@@ -45,16 +50,19 @@ function convert(
   const key = path.at(-1);
   if (key === undefined || !isObject(parent) || !Object.hasOwn(parent, key)) return false;
   const field = formatFieldPath(path);
-  const written = parent[key];
+  const writtenValue = parent[key];
   if (isIgnoredMetadata(field, parent, reason)) return Reflect.deleteProperty(parent, key);
-  if (written === null && isRecord(parent))
+  if (writtenValue === null && isRecord(parent))
     return isAnnotation(path) ? Reflect.set(parent, key, '') : Reflect.deleteProperty(parent, key);
   const scalar = ambiguous.get(field);
   if (scalar === undefined || typeof scalar.kubectlValue !== expected) return false;
   return ambiguous.delete(field) && Reflect.set(parent, key, scalar.kubectlValue);
 }
 
-/** kustomize gives a namespace to all kinds that it does not know, and exported objects keep their `generateName`. */
+/**
+ * Whether a rejected metadata field is one that a cluster ignores. kustomize gives a namespace to all kinds that it
+ * does not know, even cluster-wide ones, and exported objects keep their `generateName`.
+ */
 function isIgnoredMetadata(
   field: string,
   { name, namespace }: Readonly<Record<string, unknown>>,

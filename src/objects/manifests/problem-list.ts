@@ -6,7 +6,7 @@ import type { ManifestEntry } from './manifest-entry.ts';
 import type { LocatedDocument } from './manifest-file.ts';
 import { formatPosition, positionInDocument, type SourcePosition } from './position.ts';
 import type { SkippedFile } from './scan-folder.ts';
-import { CappedProblemList, type Counts, type Severity } from './capped-problem-list.ts';
+import { CappedProblemList, type SeverityCounts, type Severity } from './capped-problem-list.ts';
 
 /** A mistake in a file, or something in it that is skipped. */
 export interface ManifestProblem extends SourcePosition, Problem {
@@ -21,8 +21,8 @@ export interface ManifestReport {
   readonly problems: readonly ManifestProblem[];
   /** The warnings and notes. */
   readonly notices: readonly ManifestProblem[];
-  /** How many more there are than listed. */
-  readonly omitted: Counts;
+  /** The number of further problems of each severity, which are not listed. */
+  readonly omitted: SeverityCounts;
   /** The valid DirectorConfigurations among the manifests. */
   readonly configurations: readonly {
     readonly position: SourcePosition;
@@ -78,11 +78,11 @@ function positionIn(file: string, located: LocatedDocument, offset: number): Sou
   return { file, ...positionInDocument({ ...located, text: located.document.text }, offset) };
 }
 
-type UnplacedProblem = Pick<ManifestProblem, 'severity' | 'reason' | 'message'> & {
+type ProblemWithoutPosition = Pick<ManifestProblem, 'severity' | 'reason' | 'message'> & {
   readonly object?: ObjectRef | undefined;
 };
 
-/** Collects the findings of a reading. */
+/** Collects the errors, warnings and notes from one read of the manifest files, and builds the `ManifestReport`. */
 export class ProblemList {
   readonly #list = new CappedProblemList<ManifestProblem>();
   readonly #configurations: ManifestReport['configurations'][number][] = [];
@@ -111,26 +111,27 @@ export class ProblemList {
       );
   }
 
-  addObject(written: WrittenObject): void {
-    const { ref: object, problems, moreProblems = 0, configuration } = written.entry;
+  addObject(writtenObject: WrittenObject): void {
+    const { ref: object, problems, moreProblems = 0, configuration } = writtenObject.entry;
     for (const { path, message, reason } of problems)
-      this.#addAt(written, path, { severity: 'error', reason, message, object });
+      this.#addAt(writtenObject, path, { severity: 'error', reason, message, object });
     this.#list.omitted.error += moreProblems;
     if (typeof configuration === 'object')
-      this.#configurations.push({ position: written.locate(['kind']), value: configuration });
+      this.#configurations.push({ position: writtenObject.locate(['kind']), value: configuration });
   }
 
   /**
-   * Reports an entry that is not one of our resources. @param isDefined whether the files define a resource with this
-   * key
+   * Reports an entry that is not one of our resources. It is an error if the entry is a policy for one of them, which
+   * would then be served without that policy.
+   * @param isDefined whether the files define a resource with this key
    */
-  addNonResource(written: WrittenObject, isDefined: (key: string) => boolean): void {
-    const { foreign, configuration } = written.entry;
-    if (configuration !== undefined) return this.addObject(written);
+  addNonResource(writtenObject: WrittenObject, isDefined: (key: string) => boolean): void {
+    const { foreign, configuration } = writtenObject.entry;
+    if (configuration !== undefined) return this.addObject(writtenObject);
     const {
       name = 'Kustomization',
       skipReason = 'it is for another program',
-      isSurprising = false,
+      deservesWarning = false,
       targets = [],
     } = foreign ?? {};
     if (foreign?.service !== undefined)
@@ -138,14 +139,14 @@ export class ProblemList {
         value: foreign.service,
         // The position is computed lazily, because only `validate` needs it and it takes a second parse.
         get position() {
-          return written.locate(['kind']);
+          return writtenObject.locate(['kind']);
         },
       });
     const reason = 'ForeignKind';
     const target = targets.find(({ ref }) => isDefined(formatObjectRef(ref)));
     if (target === undefined) {
-      const severity = isSurprising ? 'warning' : 'note';
-      return this.#addAt(written, ['kind'], {
+      const severity = deservesWarning ? 'warning' : 'note';
+      return this.#addAt(writtenObject, ['kind'], {
         severity,
         reason,
         message: `${name} is skipped: ${skipReason}`,
@@ -154,10 +155,13 @@ export class ProblemList {
     const message =
       `${name} is for another program, so ${formatObjectRef(target.ref)} is served without it; ` +
       'remove it, or remove what it should protect';
-    this.#addAt(written, target.path, { severity: 'error', reason, message });
+    this.#addAt(writtenObject, target.path, { severity: 'error', reason, message });
   }
 
-  /** It is unknown which copy is right, so none is used and the last good version stays in force. */
+  /**
+   * Reports an object that is defined twice. It is unknown which copy is right, so none is used and the last good
+   * version stays in force.
+   */
   addDuplicate(first: WrittenObject, copy: WrittenObject): void {
     const path = ['metadata', 'name'];
     this.#list.add('error', copy.file, () => ({
@@ -180,11 +184,11 @@ export class ProblemList {
     };
   }
 
-  #addAt(written: WrittenObject, path: FieldPath, finding: UnplacedProblem): void {
-    this.#add(written.file, finding, () => written.locate(path));
+  #addAt(writtenObject: WrittenObject, path: FieldPath, finding: ProblemWithoutPosition): void {
+    this.#add(writtenObject.file, finding, () => writtenObject.locate(path));
   }
 
-  #add(file: string, finding: UnplacedProblem, locate: () => SourcePosition): void {
+  #add(file: string, finding: ProblemWithoutPosition, locate: () => SourcePosition): void {
     this.#list.add(finding.severity, file, () => ({ ...locate(), object: undefined, ...finding }));
   }
 }
