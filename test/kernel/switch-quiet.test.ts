@@ -43,7 +43,7 @@ it('in a pod, HAProxy writes nothing, and from 3.0 tells why a reload has failed
   });
   await until(
     'the first worker runs',
-    async () => haproxy.isRunning && (await haproxy.findWorker())?.mark === 'first',
+    async () => haproxy.isRunning && (await haproxy.findWorker())?.configurationHash === 'first',
   );
   /** The master ignores a signal while it starts. */
   const reloadUntil = (holds: () => Promise<boolean>) => {
@@ -60,7 +60,7 @@ it('in a pod, HAProxy writes nothing, and from 3.0 tells why a reload has failed
     );
   };
   write('description second');
-  await reloadUntil(async () => (await haproxy.findWorker())?.mark === 'second');
+  await reloadUntil(async () => (await haproxy.findWorker())?.configurationHash === 'second');
   assert.equal(output, '');
   if (readHaproxyVersion()?.isOld === true) return;
   write('nonsense');

@@ -15,7 +15,7 @@ import { readAllocations } from '../../src/l7/switch/haproxy/files.ts';
 import { previewSwitch } from '../../src/l7/switch/preview-switch.ts';
 import { SavedRoutes } from '../../src/l7/switch/saved-routes.ts';
 import { ServerDrains } from '../../src/l7/switch/server-drains.ts';
-import { ServerNames } from '../../src/l7/switch/server-names.ts';
+import { BackendResolver } from '../../src/l7/switch/server-names.ts';
 import { SwitchReporter } from '../../src/l7/switch/switch-reporter.ts';
 import { runCommand } from '../unit/cli/run-command.ts';
 import { releases } from './releases.ts';
@@ -48,7 +48,7 @@ const files: Readonly<Record<string, { readonly owner: Open; readonly reader?: O
   },
   'switch/names.json': {
     owner: (state, logger) =>
-      new ServerNames({
+      new BackendResolver({
         file: path.join(state, 'switch/names.json'),
         logger,
         timers: systemTimers,

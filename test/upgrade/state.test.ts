@@ -255,7 +255,7 @@ function describeSwitch(release: string): void {
       drains.update();
       return drains.hasLeft('198.51.100.12:80');
     };
-    openAt(sinceMs).noteEnd(new Set());
+    openAt(sinceMs).markEnded(new Set());
     assert.deepEqual(JSON.parse(copy.read('switch/drains.json')), { schemaVersion: 1, ...before });
     // As 0579a42 writes it back after a rollback.
     for (const schemaVersion of [undefined, 1, {}]) {

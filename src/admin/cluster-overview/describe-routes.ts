@@ -8,7 +8,7 @@ import {
   type ListenerSetRecord,
   type ParentRef,
 } from '#cluster';
-import { backendsReady, shadowedAdvice, shadowedType } from '#gateway';
+import { backendsReady, shadowedAdvice, shadowedConditionType } from '#gateway';
 import {
   compareStates,
   findService,
@@ -100,8 +100,8 @@ function findShadowing(object: ObjectRef, conditions: readonly Condition[]): rea
   const accepted = conditions.filter(({ type }) => type === 'Accepted');
   const [first] = accepted;
   const isShadowed =
-    conditions.filter(({ type }) => type === shadowedType).length === accepted.length ||
-    // A controller of release 0.3.0 does not write the condition `shadowedType`, and says so only in the message of
+    conditions.filter(({ type }) => type === shadowedConditionType).length === accepted.length ||
+    // A controller of release 0.3.0 does not write the condition `shadowedConditionType`, and says so only in the message of
     // Accepted.
     accepted.every(({ message }) => message.includes(shadowedAdvice));
   return first !== undefined && isShadowed

@@ -4,7 +4,7 @@ import { isSplitBrain } from '#api';
 import { statusFormat, type DirectorStatus } from '#director';
 import { formatPrintableJson, isMeantToServe, type Overview } from '#overview';
 import { readStoredFile } from '#runtime';
-import { confirmServing, readReport } from '#switch';
+import { correctIfHaproxyGone, readReport } from '#switch';
 import { UsageError, type CommandIo } from '../command.ts';
 import type { HostTarget } from '../flags/view-flags.ts';
 import { describeAge, formatHostDetails } from '../format/format-host-details.ts';
@@ -42,7 +42,7 @@ export async function showHost(
     );
   for (const message of problems) io.err(`lvs-operator status: ${message}\n`);
   const nowMs = systemClock.wallMs();
-  const switchReport = storedReport && confirmServing(storedReport);
+  const switchReport = storedReport && correctIfHaproxyGone(storedReport);
   const isSwitchRunning = switchReport !== undefined && isRunning(switchReport.pid);
   const isSwitchOk = switchReport === undefined || isSwitchHealthy(switchReport, isSwitchRunning, nowMs);
   const readOverview = (): Promise<Overview> =>

@@ -12,7 +12,7 @@ import {
   type StatsQuery,
 } from '#overview';
 import {
-  confirmServing,
+  correctIfHaproxyGone,
   readReport,
   switchFolderOf,
   type ListenerStats,
@@ -36,7 +36,7 @@ export async function withSwitch(
     return { ...overview, gaps: [...overview.gaps, { subject: 'the L7 switch', reason, message: problem }] };
   }
   if (value === undefined) return overview;
-  const report = confirmServing(value);
+  const report = correctIfHaproxyGone(value);
   const explained = evaluateSwitch(report);
   const focus = query.focus.filter((key) => report.listeners.some(({ name }) => name.includes(` ${key} `)));
   const { stats, gaps } = await askSwitch(stateDirectory, { ...query, focus });

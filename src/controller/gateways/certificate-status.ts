@@ -12,7 +12,7 @@ import {
   terminatesTls,
   findCertificateRefs,
   findClientCaRefs,
-  findOwnCertificateRef,
+  findBackendClientCertificate,
   clientValidationOf,
   type AttachedListener,
   type CertificateRights,
@@ -96,7 +96,7 @@ export function clientCertificateConditions(
   const modeConditions = isInsecure
     ? [trueCondition('InsecureFrontendValidationMode', 'ConfigurationChanged', message)]
     : [];
-  const clientCertificateRef = findOwnCertificateRef(gateway, lookup);
+  const clientCertificateRef = findBackendClientCertificate(gateway, lookup);
   if (clientCertificateRef === undefined) return modeConditions;
   const problem =
     typeof clientCertificateRef === 'string'

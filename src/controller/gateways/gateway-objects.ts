@@ -8,7 +8,7 @@ import {
 } from '#api';
 import { objectKey, type Problem } from '#base';
 import { realServerType, virtualServiceType, type GatewayRecord } from '#cluster';
-import { countingFields, findBackends, needsSwitch, portNameOf, type AttachedListener } from '#gateway';
+import { serverCountingFields, findBackends, needsSwitch, portNameOf, type AttachedListener } from '#gateway';
 import type { ResourceType } from '#kube';
 import {
   fieldsOfAnnotations,
@@ -79,7 +79,8 @@ export function gatewayObjects(
   const areAllListenersL7 = served.every(({ listener }) => needsSwitch(listener));
   // The L7 switches apply the fields that count servers (quorum, panic threshold) to the pods. A director would apply
   // them to the switches.
-  const isForSwitches = (field: string) => areAllListenersL7 && countingFields.some((name) => name === field);
+  const isForSwitches = (field: string) =>
+    areAllListenersL7 && serverCountingFields.some((name) => name === field);
   add(virtualServiceType, name, {
     ...Object.fromEntries(Object.entries(policy.fields).filter(([field]) => !isForSwitches(field))),
     ...addressFields(gateway, lookup.addressFamilies(gateway)),
@@ -188,7 +189,7 @@ function forwardingProblems(
 function countingProblems(served: readonly AttachedListener[], policy: AppliedPolicy): Problem[] {
   const l7Listener = served.find(({ listener }) => needsSwitch(listener));
   const l4Listener = served.find(({ listener }) => !needsSwitch(listener));
-  const field = countingFields.find((name) => policy.fields[name] !== undefined);
+  const field = serverCountingFields.find((name) => policy.fields[name] !== undefined);
   if (l7Listener === undefined || l4Listener === undefined || field === undefined) return [];
   const message =
     `${field} of ${policy.sourceOf(field)} counts real servers, and those of listener ${l7Listener.listener.name} ` +
@@ -206,7 +207,7 @@ export function rejectMixedListeners(
   policy: AppliedPolicy,
 ): readonly AttachedListener[] {
   const first = listeners.find(({ problem }) => problem === undefined);
-  const isCounting = countingFields.some((name) => policy.fields[name] !== undefined);
+  const isCounting = serverCountingFields.some((name) => policy.fields[name] !== undefined);
   if (first === undefined || (!deliversToNodes(gateway) && !isCounting)) return listeners;
   const isForSwitches = deliversToNodes(gateway) || needsSwitch(first.listener);
   return listeners.map((attached) => {

@@ -42,7 +42,7 @@ import {
   listUnappliedSettings,
   clientPreservingMethod,
   needsSwitch,
-  withoutExcess,
+  withoutRoutesOverQuota,
   type AttachedListener,
   type ServedRoute,
 } from '#gateway';
@@ -404,7 +404,7 @@ export class GatewayReconciler {
   #listenersOf(gateway: GatewayRecord): readonly AttachedListener[] {
     const attached = attachedListeners(gateway, this.#options.kinds);
     const listeners = rejectMixedListeners(gateway, attached, this.#policyOf(gateway));
-    return withoutExcess(listeners, this.#quotas.excessOf(objectKey(gateway)));
+    return withoutRoutesOverQuota(listeners, this.#quotas.excessOf(objectKey(gateway)));
   }
 
   /**

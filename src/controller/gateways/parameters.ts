@@ -6,7 +6,7 @@ import {
   type GatewayRecord,
   type ParametersRef,
 } from '#cluster';
-import { rejectProxySenders } from '#gateway';
+import { findProxySenderProblem } from '#gateway';
 import type { ReadableStore } from '#kube';
 import { joinPolicies, noPolicy, type AppliedPolicy } from '../services/policies.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
@@ -53,7 +53,7 @@ export function problemOfProxySenders(
   const senders = policy.requests?.proxyProtocolFrom ?? [];
   if (senders.length === 0) return undefined;
   const allNodes = [...nodes.store.values()];
-  const why = rejectProxySenders(senders, {
+  const why = findProxySenderProblem(senders, {
     snatRemedy,
     nodeAddresses: allNodes.flatMap(({ addresses }) => addresses),
     podCidrs: allNodes.flatMap(({ podCidrs }) => podCidrs),

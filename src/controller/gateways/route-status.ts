@@ -4,7 +4,7 @@ import { isEqualJson, objectKey } from '#base';
 import {
   listAppProtocolWarnings,
   shadowedAdvice,
-  shadowedType,
+  shadowedConditionType,
   type Attachment,
   type Backend,
   type ServedRoute,
@@ -70,7 +70,7 @@ export function routeParents(
       ]),
       ...partiallyInvalidConditions(rejectedRules),
       ...(isShadowed(parent) && !rejectedRules.isAll
-        ? [trueCondition(shadowedType, shadowedType, 'Older routes have all its clients.')]
+        ? [trueCondition(shadowedConditionType, shadowedConditionType, 'Older routes have all its clients.')]
         : []),
       ...(hasClients(parent)
         ? backendsReadyConditions(

@@ -35,19 +35,21 @@ export function attachRoutes(
   routes: readonly ServedRoute[],
   { listeners, labelsOf }: AttachOptions,
 ): readonly AttachedListener[] {
-  const attached = new Map<ValidatedListener, Set<ServedRoute>>(listeners.map((each) => [each, new Set()]));
+  const routesByListener = new Map<ValidatedListener, Set<ServedRoute>>(
+    listeners.map((listener) => [listener, new Set()]),
+  );
   for (const route of routes)
     for (const parent of route.parentRefs) {
       if (!refersTo(parent, gateway)) continue;
       const attachment = attach(route, parent, gateway, { listeners, labelsOf });
       if (attachment.kind === 'attached')
         for (const validated of attachment.listeners)
-          if (canServeAt(route, validated)) attached.get(validated)?.add(route);
+          if (canServeAt(route, validated)) routesByListener.get(validated)?.add(route);
     }
   const withIngresses = admitIngresses(
     listeners.map((validated) => ({
       ...validated,
-      routes: [...(attached.get(validated) ?? [])].toSorted(compareAge),
+      routes: [...(routesByListener.get(validated) ?? [])].toSorted(compareAge),
     })),
     (listener, namespace) =>
       admitsNamespace(listener.allowedNamespaces, namespace, gateway.namespace, labelsOf),
@@ -56,19 +58,22 @@ export function attachRoutes(
   return admitPassthrough(gateway, withIngresses);
 }
 
-/** The route of a canary Ingress attaches to no listener. That of another Ingress may be for HTTP or HTTPS only. */
+/**
+ * Ingresses are translated into routes. The route of a canary Ingress attaches to no listener, because its backends are
+ * added to the rules of its main Ingress. The route of another Ingress may be limited to HTTP or to HTTPS listeners.
+ */
 function canServeAt(route: ServedRoute, { listener: { protocol } }: ValidatedListener): boolean {
   return !isIngressRoute(route) || (!isCanary(route) && (route.ingress.protocol ?? protocol) === protocol);
 }
 
 /** Removes from each listener the routes that exceed a quota. */
-export function withoutExcess(
+export function withoutRoutesOverQuota(
   listeners: readonly AttachedListener[],
-  excess: RoutesOverQuota | undefined,
+  routesOverQuota: RoutesOverQuota | undefined,
 ): readonly AttachedListener[] {
-  if (excess === undefined) return listeners;
+  if (routesOverQuota === undefined) return listeners;
   return listeners.map((validated) => ({
     ...validated,
-    routes: validated.routes.filter((route) => !excess.has(route)),
+    routes: validated.routes.filter((route) => !routesOverQuota.has(route)),
   }));
 }

@@ -11,10 +11,12 @@ import {
   type TlsRoute,
 } from '#cluster';
 import { commonHostnames } from './hostnames.ts';
-import { enableSwitch, lacksSwitchFor, type ValidatedListener } from './listeners.ts';
+import { enableSwitchAdvice, lacksSwitchFor, type ValidatedListener } from './listeners.ts';
 
+/** A route of any kind that can be attached to a listener. */
 export type ServedRoute = Layer4Route | HttpRoute | TlsRoute;
 
+/** An HTTP route that is translated from an Ingress. `ingress` describes its origin. */
 export type IngressRoute = HttpRoute & Required<Pick<HttpRoute, 'ingress'>>;
 
 export function isIngressRoute(route: ServedRoute): route is IngressRoute {
@@ -38,6 +40,7 @@ export type AttachmentReason =
   | 'UnsupportedProtocol'
   | 'LimitExceeded';
 
+/** Returns the labels of a namespace, or undefined if the namespace is not known. */
 export type LabelsOf = (namespace: string) => Readonly<Record<string, string>> | undefined;
 
 export function isListenerSet({ group, kind }: Pick<ParentRef, 'group' | 'kind'>): boolean {
@@ -86,39 +89,46 @@ export function attach(
     const message = `Gateway ${gateway.name} does not allow ${subject}.`;
     return { kind: 'refused', reason: 'NoMatchingParent', message };
   }
-  const named = parentListeners.filter(
+  const selectedListeners = parentListeners.filter(
     ({ listener }) =>
       (sectionName === undefined || (listener.origin ?? listener).name === sectionName) &&
       (port === undefined || listener.port === port),
   );
-  if (named.length === 0) {
-    const desired = [
+  if (selectedListeners.length === 0) {
+    const criteria = [
       ...(sectionName === undefined ? [] : [`named ${sectionName}`]),
       ...(port === undefined ? [] : [`with port ${port}`]),
     ].join(' ');
-    const message = `${subject} has no listener ${desired}.`;
+    const message = `${subject} has no listener ${criteria}.`;
     return { kind: 'refused', reason: 'NoMatchingParent', message };
   }
-  const ofKind = named.filter(({ supportedKinds }) => supportedKinds.some(({ kind }) => kind === route.kind));
-  const admitting = ofKind.filter(({ listener }) =>
+  const listenersOfKind = selectedListeners.filter(({ supportedKinds }) =>
+    supportedKinds.some(({ kind }) => kind === route.kind),
+  );
+  const admittingListeners = listenersOfKind.filter(({ listener }) =>
     admitsNamespace(listener.allowedNamespaces, route.namespace, owner.namespace, labelsOf),
   );
   const { hostnames = [] } = route;
-  const attached = admitting.filter(
+  const attached = admittingListeners.filter(
     ({ listener: { hostname } }) => commonHostnames(hostname, hostnames).length > 0,
   );
   if (attached.length > 0) return { kind: 'attached', listeners: attached };
-  if (admitting.length > 0) {
-    const desired = admitting.flatMap(({ listener: { hostname } }) => hostname ?? []).join(', ');
-    const message = `${subject} takes requests for ${desired}, and the route is for ${hostnames.join(', ')}.`;
+  if (admittingListeners.length > 0) {
+    const listenerHostnames = admittingListeners
+      .flatMap(({ listener: { hostname } }) => hostname ?? [])
+      .join(', ');
+    const message = `${subject} takes requests for ${listenerHostnames}, and the route is for ${hostnames.join(', ')}.`;
     return { kind: 'refused', reason: 'NoMatchingListenerHostname', message };
   }
-  if (named.some((listener) => lacksSwitchFor(listener, route.kind))) {
-    const message = `${route.kind}s need the L7 switch, which is not enabled. ${enableSwitch}`;
+  if (selectedListeners.some((listener) => lacksSwitchFor(listener, route.kind))) {
+    const message = `${route.kind}s need the L7 switch, which is not enabled. ${enableSwitchAdvice}`;
     return { kind: 'refused', reason: 'UnsupportedProtocol', message };
   }
-  const names = (ofKind.length === 0 ? named : ofKind).map(({ listener }) => listener.name).join(', ');
-  const disallowed = ofKind.length === 0 ? `a ${route.kind}` : `routes of namespace ${route.namespace}`;
+  const names = (listenersOfKind.length === 0 ? selectedListeners : listenersOfKind)
+    .map(({ listener }) => listener.name)
+    .join(', ');
+  const disallowed =
+    listenersOfKind.length === 0 ? `a ${route.kind}` : `routes of namespace ${route.namespace}`;
   return {
     kind: 'refused',
     reason: 'NotAllowedByListeners',

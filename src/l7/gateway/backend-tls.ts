@@ -6,11 +6,16 @@ import { findPolicyForTarget } from './tls-targets.ts';
 export interface BackendTls {
   /** The hostname that is sent as SNI and must be in the certificate. */
   readonly hostname: string;
-  /** The ConfigMaps with the trusted CA certificates, as `namespace/name`, or `System` for Mozilla's. */
+  /**
+   * The ConfigMaps with the trusted CA certificates, as `namespace/name`, or `System` for Mozilla's list of public CAs.
+   */
   readonly caCertificates: 'System' | readonly string[];
 }
 
-/** The result of validating a BackendTLSPolicy. Without `tls`, no request may reach its pods. */
+/**
+ * The result of validating a BackendTLSPolicy: its conditions Accepted and ResolvedRefs, and the settings to use. If
+ * `tls` is undefined, the policy is unusable, and no request may reach the pods of its Services.
+ */
 export interface ValidatedTlsPolicy {
   readonly accepted: TlsCondition;
   readonly resolved: TlsCondition;
@@ -78,7 +83,7 @@ export function validateTlsPolicy(
 }
 
 /** The hostname goes into HAProxy's configuration, so the L7 switch does not rely on the API server's validation. */
-const hostName = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
+const hostnamePattern = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
 
 function findUnsupported({
   hostname,
@@ -86,7 +91,7 @@ function findUnsupported({
   subjectAltNames,
   options,
 }: BackendTlsPolicyRecord): string | undefined {
-  if (!hostName.test(hostname)) return 'validation.hostname is not a host name.';
+  if (!hostnamePattern.test(hostname)) return 'validation.hostname is not a host name.';
   // HAProxy verifies only the name that it sent as SNI.
   if (subjectAltNames.some(({ type, value }) => type !== 'Hostname' || value !== hostname))
     return 'subjectAltNames has a name other than validation.hostname, the only one that the L7 switch verifies.';

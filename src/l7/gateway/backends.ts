@@ -98,43 +98,45 @@ function findBackend(ref: BackendRef, { kind, namespace }: ReferringRoute, looku
   const subject = `${externalName === undefined ? backendKind : 'Service'} ${name}`;
   if (externalName !== undefined && (kind === 'TCPRoute' || kind === 'UDPRoute'))
     return invalid('BackendNotFound', `${subject} is of type ExternalName, which a ${kind} cannot use.`);
-  const wanted = ref.port ?? ref.portName;
-  if (wanted === undefined) return invalid('BackendNotFound', `The port of ${subject} is missing.`);
+  const wantedPort = ref.port ?? ref.portName;
+  if (wantedPort === undefined) return invalid('BackendNotFound', `The port of ${subject} is missing.`);
   const ports = service.ports.filter(
-    (servicePort) => servicePort.port === wanted || servicePort.name === wanted,
+    (servicePort) => servicePort.port === wantedPort || servicePort.name === wantedPort,
   );
   // Kubernetes does not need the ports of an ExternalName Service, so most of them list none.
   if (externalName !== undefined && service.ports.length === 0 && ref.port !== undefined)
     ports.push(unlistedPort(ref.port));
   const port = ports.find(({ protocol }) => protocol === protocols[kind]);
-  if (port !== undefined && hasRequests(kind) && lacksTls(ref, port, lookups))
+  if (port !== undefined && isHttpOrGrpc(kind) && lacksTlsPolicy(ref, port, lookups))
     return invalid(
       'UnsupportedProtocol',
-      `Port ${wanted} of ${subject} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy${ref.mayBeUnverified === false ? ', or the chart value ingress.allowUnverifiedBackends' : ''}.`,
+      `Port ${wantedPort} of ${subject} ${ref.needsTls === true ? 'expects TLS' : `has appProtocol ${port.appProtocol}`}, which needs a BackendTLSPolicy${ref.mayBeUnverified === false ? ', or the chart value ingress.allowUnverifiedBackends' : ''}.`,
     );
   if (port !== undefined)
     return { kind: 'found', ref, port, ...(externalName !== undefined && { externalName }) };
   return ports.length === 0
-    ? invalid('BackendNotFound', `${subject} has no port ${wanted}.`)
+    ? invalid('BackendNotFound', `${subject} has no port ${wantedPort}.`)
     : invalid(
         'UnsupportedProtocol',
-        `Port ${wanted} of ${subject} is for ${ports[0]?.protocol}, and a ${kind} needs ${protocols[kind]}.`,
+        `Port ${wantedPort} of ${subject} is for ${ports[0]?.protocol}, and a ${kind} needs ${protocols[kind]}.`,
       );
 }
 
+/** Stands in for a port that no Service lists, such as that of a DNS name. */
 function unlistedPort(port: number): ServicePort {
   return parseServicePort({ port });
 }
 
-function hasRequests(kind: ReferringRoute['kind']): boolean {
+function isHttpOrGrpc(kind: ReferringRoute['kind']): boolean {
   return kind === 'HTTPRoute' || kind === 'GRPCRoute';
 }
 
 /**
  * Whether the port expects TLS but has no BackendTLSPolicy. Only a policy says how to verify the servers, and a port
- * that expects TLS must not get cleartext.
+ * that expects TLS must not get cleartext. An IngressClass may allow TLS without verification (`mayBeUnverified`),
+ * which needs no policy.
  */
-function lacksTls(ref: BackendRef, port: ServicePort, lookups: BackendLookups): boolean {
+function lacksTlsPolicy(ref: BackendRef, port: ServicePort, lookups: BackendLookups): boolean {
   if (ref.mayBeUnverified === true) return false;
   if (port.appProtocol !== 'kubernetes.io/wss' && ref.needsTls !== true) return false;
   return findTlsPolicy(lookups.tlsPoliciesOf(objectKey(ref)), { ...ref, port }) === undefined;
@@ -155,7 +157,7 @@ export function listAppProtocolWarnings(
 ): readonly string[] {
   const warnings = backends.flatMap((backend) => {
     const appProtocol = backend.kind === 'found' ? backend.port.appProtocol : undefined;
-    if (!hasRequests(kind) || appProtocol === undefined || appProtocols.has(appProtocol)) return [];
+    if (!isHttpOrGrpc(kind) || appProtocol === undefined || appProtocols.has(appProtocol)) return [];
     const { namespace, name } = backend.ref;
     return `The appProtocol ${appProtocol} of Service ${namespace}/${name} has no effect: HTTP/2 takes kubernetes.io/h2c or a GRPCRoute, and TLS a BackendTLSPolicy.`;
   });

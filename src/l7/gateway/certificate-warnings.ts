@@ -1,6 +1,6 @@
 import type { Certificate } from '#api';
 import { formatTime } from '#base';
-import { sharedHostnames } from './hostnames.ts';
+import { intersectHostnames } from './hostnames.ts';
 
 const dayMs = 86_400_000;
 const expiryWarningMs = 7 * dayMs;
@@ -19,6 +19,7 @@ export function listCertificateWarnings(
   const warnings = isForListener(hostNames, hostname)
     ? []
     : [`${subject} is not for ${hostname}, so clients refuse it.`];
+  // `flaw` says why clients reject the certificate at any time, as the end of a sentence.
   if (flaw !== undefined) warnings.push(`${subject} ${flaw}, so clients refuse it.`);
   if (nowMs === undefined) return warnings;
   if (nowMs < startsMs)
@@ -38,6 +39,6 @@ export function isForListener(hostNames: readonly string[], hostname: string | u
 
 /** A certificate's wildcard matches one label. A wildcard listener may have certificates for only some of its hosts. */
 function matchesHostname(name: string, hostname: string): boolean {
-  if (hostname.startsWith('*.')) return sharedHostnames(name, hostname) !== undefined;
+  if (hostname.startsWith('*.')) return intersectHostnames(name, hostname) !== undefined;
   return name === hostname || (name.startsWith('*.') && name.slice(1) === hostname.replace(/^[^.]+/, ''));
 }

@@ -59,13 +59,15 @@ export function findCertificateRefs(
     message,
   });
   const refs = tls?.certificateRefs ?? [];
+  // A listener with `isForIngresses` presents the certificates of its Ingresses, so it needs none of its own.
   if (refs.length === 0 && tls?.isForIngresses !== true)
     return [invalid('InvalidCertificateRef', 'tls.certificateRefs names no Secret.')];
-  // A ListenerSet has neither the grants nor the quota of its Gateway.
+  // A listener has an `origin` if it comes from a ListenerSet. That has neither the grants nor the quota of its
+  // Gateway.
   const [holder, { group, kind }] = origin ? [origin.set, listenerSetType] : [gateway, gatewayType];
   const { namespace } = holder;
   const { quotas = defaultQuotas } = gateway;
-  const withinHolderQuota = firstCertificates(holder, quotas);
+  const withinHolderQuota = listSecretsWithinQuota(holder, quotas);
   const withinNamespaceQuota = namespaceCertificates(
     [...gatewaysOf(namespace), ...(listenerSetsOf?.(namespace) ?? [])],
     quotas,
@@ -104,17 +106,17 @@ const namespaceSecretsCache = new WeakMap<
 function namespaceCertificates(gateways: readonly CertificateHolder[], quotas: Quotas): ReadonlySet<string> {
   const [first] = gateways;
   if (first === undefined) return new Set();
-  const last = namespaceSecretsCache.get(first);
-  if (last !== undefined && isSameList(last.gateways, gateways)) return last.secrets;
+  const cached = namespaceSecretsCache.get(first);
+  if (cached !== undefined && isSameList(cached.gateways, gateways)) return cached.secrets;
   const ordered = gateways.toSorted(compareAge);
-  const all = new Set(ordered.flatMap((gateway) => [...firstCertificates(gateway, quotas)]));
+  const all = new Set(ordered.flatMap((gateway) => [...listSecretsWithinQuota(gateway, quotas)]));
   const secrets = new Set([...all].slice(0, quotas.namespace.certificates));
   namespaceSecretsCache.set(first, { gateways, secrets });
   return secrets;
 }
 
 /** Returns the Secrets that fit into the certificate quota of one Gateway. Listeners from ListenerSets do not count. */
-function firstCertificates(
+function listSecretsWithinQuota(
   { listeners }: Pick<CertificateHolder, 'listeners'>,
   quotas: Quotas,
 ): ReadonlySet<string> {

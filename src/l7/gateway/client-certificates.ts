@@ -19,7 +19,7 @@ type VerifyingListener = Pick<GatewayListener, 'protocol' | 'port'> & Partial<Pi
 /** The `namespace/name` of an object that a Gateway may use, or why it may not. */
 type ResolvedRef = string | Problem;
 
-/** Returns undefined if the listener asks for no client certificates. */
+/** Returns how a listener verifies client certificates, or undefined if it asks for none. */
 export function clientValidationOf(
   { tls }: Pick<GatewayRecord, 'tls'>,
   { protocol, port, tls: listenerTls }: VerifyingListener,
@@ -63,7 +63,7 @@ export function findClientCaRefs(
 }
 
 /** Resolves the Secret that a Gateway presents to backends, or returns undefined if it names none. */
-export function findOwnCertificateRef(gateway: Owner, grants: Grants): ResolvedRef | undefined {
+export function findBackendClientCertificate(gateway: Owner, grants: Grants): ResolvedRef | undefined {
   const { ownCertificateRef: ref } = gateway.tls;
   if (ref === undefined) return undefined;
   if (ref.group === secretType.group && ref.kind === secretType.kind)

@@ -1,7 +1,7 @@
 /**
- * A protected rule turns some clients away, for example by a login. If a quota rejects its route, a wider rule could
- * serve its requests without that protection. So its paths are closed: a rule without a backend makes those requests
- * fail.
+ * A rule is protected if it admits only some clients, for example by a login. If a quota rejects its route, a wider
+ * rule could serve its requests without that protection. So its paths are closed: a rule without a backend makes those
+ * requests fail.
  */
 import type { HttpRouteMatch } from '#api';
 import {
@@ -12,7 +12,7 @@ import {
   type HttpRouteRuleRecord,
   type TlsRoute,
 } from '#cluster';
-import { withoutExcess, type AttachedListener } from './attached-listeners.ts';
+import { withoutRoutesOverQuota, type AttachedListener } from './attached-listeners.ts';
 import type { ServedRoute } from './attachment.ts';
 import { matchPathsStartingWith, startOfPattern } from './ingress-paths.ts';
 import { prefixOf } from './paths.ts';
@@ -20,8 +20,8 @@ import type { RoutesOverQuota } from './route-limits.ts';
 import { measureRoutes } from './route-size.ts';
 
 /**
- * If a namespace has more closed paths at one listener, their whole hosts are closed instead. That takes only one entry
- * of the route map for each host.
+ * If a namespace has more closed paths than this at one listener, the whole hosts of those paths are closed instead.
+ * That takes only one entry of HAProxy's route map for each host.
  */
 const maxClosedPaths = 2000;
 
@@ -37,26 +37,32 @@ export function closedRule(matches: readonly HttpRouteMatch[]): HttpRouteRuleRec
  */
 export function closeRoutesOverQuota(
   listeners: readonly AttachedListener[],
-  excess: RoutesOverQuota | undefined,
+  routesOverQuota: RoutesOverQuota | undefined,
   { total }: Quotas = defaultQuotas,
 ): readonly AttachedListener[] {
-  if (excess === undefined) return listeners;
-  return withoutExcess(listeners, excess).map((admitted, index) => {
+  if (routesOverQuota === undefined) return listeners;
+  return withoutRoutesOverQuota(listeners, routesOverQuota).map((admitted, index) => {
     const standIns = (listeners[index]?.routes ?? [])
-      .filter((route) => excess.has(route))
+      .filter((route) => routesOverQuota.has(route))
       .flatMap(closeRoute);
     if (standIns.length === 0) return admitted;
-    const count = (routes: readonly ServedRoute[]): number =>
+    const countMapEntries = (routes: readonly ServedRoute[]): number =>
       measureRoutes([{ ...admitted, routes }], total).entries;
-    const bounded = [...Map.groupBy(standIns, ({ namespace }) => namespace).values()].flatMap(
+    const limitedStandIns = [...Map.groupBy(standIns, ({ namespace }) => namespace).values()].flatMap(
       (namespaceStandIns) =>
-        count(namespaceStandIns) > maxClosedPaths ? namespaceStandIns.map(closeHosts) : namespaceStandIns,
+        countMapEntries(namespaceStandIns) > maxClosedPaths
+          ? namespaceStandIns.map(closeHosts)
+          : namespaceStandIns,
     );
-    const fits = count([...admitted.routes, ...bounded]) <= total.entries;
-    return { ...admitted, routes: [...admitted.routes, ...(fits ? bounded : bounded.map(closeHosts))] };
+    const fits = countMapEntries([...admitted.routes, ...limitedStandIns]) <= total.entries;
+    return {
+      ...admitted,
+      routes: [...admitted.routes, ...(fits ? limitedStandIns : limitedStandIns.map(closeHosts))],
+    };
   });
 }
 
+/** Returns the stand-in that closes the protected paths of a route, or none if the route protects nothing. */
 function closeRoute(route: ServedRoute): readonly (HttpRoute | TlsRoute)[] {
   if (!('hostnames' in route)) return [];
   const { sourceRanges, ...stripped } = { ...route, backendRefs: [] };
@@ -66,7 +72,7 @@ function closeRoute(route: ServedRoute): readonly (HttpRoute | TlsRoute)[] {
   );
   return matches.length === 0
     ? []
-    : [{ ...stripped, kind: 'HTTPRoute', rules: [closedRule(matches.map(widen))] }];
+    : [{ ...stripped, kind: 'HTTPRoute', rules: [closedRule(matches.map(dropConditions))] }];
 }
 
 function closeHosts(route: HttpRoute | TlsRoute): HttpRoute | TlsRoute {
@@ -75,10 +81,11 @@ function closeHosts(route: HttpRoute | TlsRoute): HttpRoute | TlsRoute {
 }
 
 /**
- * Drops the conditions of a match, such as its headers. The conditions gave it precedence over other matches, so a
- * higher `prefixLength` now keeps it ahead of those.
+ * Drops the conditions of a match, such as its headers or its gRPC method (`call`), and widens a regular expression to
+ * the text with which its paths begin. The conditions gave it precedence over other matches. To keep that, it gets a
+ * higher `prefixLength`, which is the length by which matches are ordered.
  */
-function widen({ method, call, headers, queryParams, ...match }: HttpRouteMatch): HttpRouteMatch {
+function dropConditions({ method, call, headers, queryParams, ...match }: HttpRouteMatch): HttpRouteMatch {
   const unconditional = { ...match, headers: [], queryParams: [] };
   const { type, value } = match.path;
   if (type === 'RegularExpression') {
@@ -88,6 +95,6 @@ function widen({ method, call, headers, queryParams, ...match }: HttpRouteMatch)
     return { prefixLength: Infinity, ...unconditional, ...matchPathsStartingWith(start) };
   }
   if ((method ?? call) === undefined && headers.length + queryParams.length === 0) return unconditional;
-  // The half puts it ahead of the matches with the same prefix, and leaves it behind those with a longer one.
+  // Adding 0.5 puts it ahead of the matches with the same prefix, and leaves it behind those with a longer one.
   return { ...unconditional, prefixLength: type === 'Exact' ? Infinity : prefixOf(match).length + 0.5 };
 }

@@ -1,6 +1,6 @@
 import { compareText, objectKey } from '#base';
 
-interface Aged {
+interface CreatedObject {
   /** RFC 3339. */
   readonly createdAt: string;
   readonly namespace: string;
@@ -8,6 +8,6 @@ interface Aged {
 }
 
 /** Orders objects for Gateway API conflict resolution: the oldest wins, then the first by name. */
-export function compareAge(a: Aged, b: Aged): number {
+export function compareAge(a: CreatedObject, b: CreatedObject): number {
   return compareText(a.createdAt, b.createdAt) || compareText(objectKey(a), objectKey(b));
 }

@@ -8,12 +8,14 @@ export function commonHostnames(
   ofListener: string | undefined,
   ofRoute: readonly string[],
 ): readonly string[] {
-  const desired = ofRoute.length === 0 ? ['*'] : ofRoute;
-  return [...new Set(desired.flatMap((hostname) => sharedHostnames(ofListener ?? '*', hostname) ?? []))];
+  const routeHostnames = ofRoute.length === 0 ? ['*'] : ofRoute;
+  return [
+    ...new Set(routeHostnames.flatMap((hostname) => intersectHostnames(ofListener ?? '*', hostname) ?? [])),
+  ];
 }
 
 /** Intersects two hostnames, such as `*.example.org` and `shop.example.org`. Returns undefined if they are disjoint. */
-export function sharedHostnames(a: string, b: string): string | undefined {
+export function intersectHostnames(a: string, b: string): string | undefined {
   if (covers(a, b)) return b;
   return covers(b, a) ? a : undefined;
 }

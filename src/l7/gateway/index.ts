@@ -15,7 +15,7 @@ export {
   type IngressRoute,
   type ServedRoute,
 } from './attachment.ts';
-export { attachRoutes, withoutExcess, type AttachedListener } from './attached-listeners.ts';
+export { attachRoutes, withoutRoutesOverQuota, type AttachedListener } from './attached-listeners.ts';
 export {
   findTlsPolicy,
   validateTlsPolicy,
@@ -41,9 +41,9 @@ export { commonHostnames } from './hostnames.ts';
 export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes } from './ingress-classes.ts';
 export { isServedDespite, reportIngresses, type IngressReport } from './ingress-reports.ts';
 export { translateIngress } from './ingress-routes.ts';
-export { rejectProxySenders, type ClusterNetworkContext } from './proxy-protocol.ts';
-export { countingFields, listUnappliedSettings } from './request-policy.ts';
-export { backendsReady, shadowedAdvice, shadowedType } from './route-conditions.ts';
+export { findProxySenderProblem, type ClusterNetworkContext } from './proxy-protocol.ts';
+export { serverCountingFields, listUnappliedSettings } from './request-policy.ts';
+export { backendsReady, shadowedAdvice, shadowedConditionType } from './route-conditions.ts';
 export {
   findNamespacesOverQuota,
   findRoutesOverQuota,
@@ -58,7 +58,7 @@ export {
 export { addSizes, measureRoutes, takesAllPaths, type RouteSize } from './route-size.ts';
 export { findShadowed } from './shadowed-routes.ts';
 export { findConflictWinner } from './tls-targets.ts';
-export { findClientCaRefs, findOwnCertificateRef, clientValidationOf } from './client-certificates.ts';
+export { findClientCaRefs, findBackendClientCertificate, clientValidationOf } from './client-certificates.ts';
 export { listenerSetOutline, withListenerSets } from './listener-sets.ts';
 export { joinIngresses } from './ingress-ranks.ts';
 export { closeRoutesOverQuota } from './closed-routes.ts';

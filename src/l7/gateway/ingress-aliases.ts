@@ -1,7 +1,7 @@
 import { ruleOf } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
 import { closedRule } from './closed-routes.ts';
-import { hostConditions } from './ingress-routes.ts';
+import { wildcardHostConditions } from './ingress-routes.ts';
 
 /**
  * The L7 switch does not serve the names in the annotation `server-alias`. But ingress-nginx protects an alias like its
@@ -18,7 +18,7 @@ export function closeAliases(routes: readonly IngressRoute[]): readonly IngressR
       if (route.ingress.protocol === 'HTTP') return [];
       const matches = route.rules
         .flatMap((record) => (record.isProtected === true ? (ruleOf(record)?.matches ?? []) : []))
-        .map((match) => ({ ...match, headers: hostConditions(alias) }));
+        .map((match) => ({ ...match, headers: wildcardHostConditions(alias) }));
       if (matches.length === 0) return [];
       const ingress = { rule: route.ingress.rule, sharesHosts: route.ingress.sharesHosts, isAlias: true };
       const rules = [closedRule(matches)];

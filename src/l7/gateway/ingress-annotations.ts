@@ -8,7 +8,7 @@ import { limitReaders } from './ingress-limits.ts';
 import {
   isFalse,
   isTrue,
-  cidrListRule,
+  cidrListRequirement,
   nginxPrefix,
   readCidrs,
   splitList,
@@ -23,8 +23,9 @@ import { isUrl, type RedirectStatus } from './ingress-targets.ts';
 export interface ParsedAnnotations {
   readonly settings: Readonly<IngressSettings>;
   /**
-   * Why all requests of the Ingress must fail, in whole sentences. An annotation that cannot be honoured and may
-   * protect something has this effect (`closes`); a harmless one gives only a warning (`warns`).
+   * Why all requests of the Ingress must fail, in whole sentences. If an annotation cannot be honoured and may protect
+   * something, its reader returns `closes` with such a cause. For a harmless one it returns `warns`, which gives only a
+   * warning.
    */
   readonly failureCauses: readonly string[];
   readonly warnings: readonly Problem[];
@@ -34,10 +35,11 @@ export interface ParsedAnnotations {
 const maxAddedBytes = 8000;
 
 /**
- * The reader for an annotation that the reader of another annotation evaluates, as `enable-cors` does `cors-max-age`.
+ * The reader for an annotation that has no effect by itself. The reader of another annotation evaluates it: that of
+ * `enable-cors` reads `cors-max-age`, for example.
  */
 const readElsewhere: AnnotationReader = () => {};
-const ignored =
+const ignoringReader =
   (advice: string): AnnotationReader =>
   () => ({ warns: `has no effect: ${advice}` });
 const closesIfTrue =
@@ -45,6 +47,10 @@ const closesIfTrue =
   (value) =>
     isFalse(value) ? undefined : { closes: why };
 
+/**
+ * The reader of each annotation of ingress-nginx, by its name without the prefix. A reader changes `settings`, and may
+ * return a problem as text that continues "The annotation NAME …".
+ */
 const readers: Readonly<Record<string, AnnotationReader>> = {
   'ssl-redirect': (value, settings) => {
     if (isFalse(value) && settings.redirectsToHttps === 'WithTls') settings.redirectsToHttps = 'Never';
@@ -109,8 +115,11 @@ const readers: Readonly<Record<string, AnnotationReader>> = {
   'auth-snippet': snippetReader('Login'),
   'configuration-snippet': snippetReader('Server'),
   'server-snippet': (value, settings, annotationOf, context) => {
-    const starts = findProtectedPrefixes(value);
-    if (starts.length > 0) settings.hostClosure ??= { annotation: 'server-snippet', starts };
+    const protectedPrefixes = findProtectedPrefixes(value);
+    // ingress-nginx applies this annotation to the whole host. `hostClosure` makes the requests for these prefixes fail
+    // for all Ingresses of the host.
+    if (protectedPrefixes.length > 0)
+      settings.hostClosure ??= { annotation: 'server-snippet', starts: protectedPrefixes };
     return snippetReader('Server')(value, settings, annotationOf, context);
   },
   'auth-tls-secret': (_value, settings, annotationOf) => {
@@ -150,7 +159,7 @@ const readers: Readonly<Record<string, AnnotationReader>> = {
   },
   'affinity-mode': (value) =>
     value === 'persistent' ? undefined : { warns: 'has no effect: a session never moves to a new server' },
-  'load-balance': ignored('set the scheduler in the BalancingPolicy of the Gateway'),
+  'load-balance': ignoringReader('set the scheduler in the BalancingPolicy of the Gateway'),
   'server-alias': readAliases,
 };
 
@@ -162,15 +171,15 @@ const fallbackReaders: readonly (readonly [RegExp, AnnotationReader])[] = [
   [/snippet/, () => ({ closes: 'is configuration for another proxy, and may protect something' })],
   [
     /^auth-(?:cache|keepalive|always-set-cookie)/,
-    ignored('the server is asked for each request, and its cookies are passed on'),
+    ignoringReader('the server is asked for each request, and its cookies are passed on'),
   ],
   [
     /^session-cookie-/,
-    ignored(
+    ignoringReader(
       'the cookie of the L7 switch has its own name and attributes, and lasts until the browser is closed',
     ),
   ],
-  [/^limit-/, ignored('the L7 switch has no such limit, so this protection is lost')],
+  [/^limit-/, ignoringReader('the L7 switch has no such limit, so this protection is lost')],
   [
     /(?<!global-)\bauth\b|\b(?:oauth|jwt|waf|middlewares|policies)\b|source-range|(?:white|black|allow|deny)-?list/,
     () => ({ closes: 'is a protection that the L7 switch cannot give' }),
@@ -296,11 +305,11 @@ function readAliases(value: string, settings: IngressSettings): AnnotationEffect
   const names = splitList(value.toLowerCase().replaceAll(/\s/g, ','));
   const aliases = names.filter((name) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,250}$/.test(name)).slice(0, 64);
   settings.aliases = aliases;
-  const others = names.filter((name) => !aliases.includes(name)).join(', ');
-  const loss =
-    others &&
-    `. The protection of its host, such as a login or source ranges, does not apply to ${others.slice(0, 200)}, which a wildcard or default backend may serve`;
-  return { warns: `has no effect: add a rule for each host${loss}` };
+  const skippedNames = names.filter((name) => !aliases.includes(name)).join(', ');
+  const lostProtectionWarning =
+    skippedNames &&
+    `. The protection of its host, such as a login or source ranges, does not apply to ${skippedNames.slice(0, 200)}, which a wildcard or default backend may serve`;
+  return { warns: `has no effect: add a rule for each host${lostProtectionWarning}` };
 }
 
 function readProtocol(value: string, settings: IngressSettings): AnnotationEffect {
@@ -365,7 +374,7 @@ function readSourceRanges(value: string, settings: IngressSettings): AnnotationE
   const listed = new Set(readNetworks(value.split(/[\s,]+/)).map(formatCidr));
   if (listed.has('0.0.0.0/0') && listed.has('::/0')) return undefined;
   const cidrs = readCidrs(value);
-  if (cidrs === undefined) return { closes: cidrListRule };
+  if (cidrs === undefined) return { closes: cidrListRequirement };
   settings.sourceRanges = { cidrs };
   return undefined;
 }
@@ -374,7 +383,7 @@ function readDenylist(
   ...[value, settings, , { snatRemedy }]: Parameters<AnnotationReader>
 ): AnnotationEffect {
   const cidrs = readCidrs(value);
-  if (cidrs === undefined) return { closes: cidrListRule };
+  if (cidrs === undefined) return { closes: cidrListRequirement };
   if (snatRemedy !== undefined) return { closes: `needs client addresses, which SNAT hides: ${snatRemedy}` };
   settings.deniedRanges = cidrs;
   return undefined;

@@ -1,6 +1,7 @@
 /**
  * Adds the backends of canary Ingresses to the rules of their main Ingresses. A canary has no rule of its own, so each
- * of its requests passes the protections and limits of the main one.
+ * of its requests passes the protections and limits of the main one. The `written` of a rule is the path of the Ingress
+ * from which the rule is translated.
  */
 import { objectKey, type Problem } from '#base';
 import {
@@ -32,7 +33,7 @@ export function joinCanaries(
 ): readonly IngressRoute[] {
   if (canaries.length === 0) return routes;
   const additions = new Map<WrittenPath, CanaryBackend>();
-  const joined = canaries.map((route) => addCanary(route, routes, additions));
+  const joinedCanaries = canaries.map((route) => addCanary(route, routes, additions));
   const mains = routes.map((route) => {
     const rules = route.rules.map((record) =>
       withCanary(record, record.written && additions.get(record.written)),
@@ -40,7 +41,7 @@ export function joinCanaries(
     const isSame = rules.every((record, index) => record === route.rules[index]);
     return isSame ? route : { ...route, rules, backendRefs: rules.flatMap(listRuleServices) };
   });
-  return [...mains, ...joined];
+  return [...mains, ...joinedCanaries];
 }
 
 function addCanary(
@@ -53,34 +54,36 @@ function addCanary(
   const problems: Problem[] = [];
   const backendRefs: BackendRef[] = [];
   for (const path of paths) {
-    const found = findMain(path, mains);
+    const main = findMain(path, mains);
     const skip = (why: string) =>
       problems.push(
         canaryWarning(`gets no requests for ${route.hostnames.join()}${path.path}, because ${why}`),
       );
-    if (found === undefined) {
+    if (main === undefined) {
       skip(
         `no other Ingress of its namespace has a backend for that host and path, with pathType ${path.pathType}`,
       );
       continue;
     }
-    const { port: _port, portName: _portName, ...inherited } = found.backend;
-    const backend = { ...inherited, ...path.backend };
+    const { port: _port, portName: _portName, ...mainBackendSettings } = main.backend;
+    const backend = { ...mainBackendSettings, ...path.backend };
     // Flagger and Argo Rollouts also copy the paths of other Services.
-    if (backendName(backend) === backendName(found.backend)) continue;
-    const olderCanary = additions.get(found.written)?.canary.ingress;
+    if (backendName(backend) === backendName(main.backend)) continue;
+    const olderCanary = additions.get(main.written)?.canary.ingress;
     if (olderCanary !== undefined) {
       skip(`the older canary ${olderCanary} has them`);
       continue;
     }
-    additions.set(found.written, { canary, backend });
+    additions.set(main.written, { canary, backend });
     backendRefs.push(backend);
-    problems.push(...compareAnnotations(route, found.route));
+    problems.push(...compareAnnotations(route, main.route));
   }
   return { ...route, backendRefs, ingress: { ...route.ingress, problems } };
 }
 
-/** Of several rules with one path, only the oldest gets requests. */
+/**
+ * Finds the rule of a main Ingress for a canary's path. Of several rules with one path, only the oldest gets requests.
+ */
 function findMain(
   { path, pathType, backend: { namespace } }: CanaryPath,
   routes: readonly IngressRoute[],

@@ -45,9 +45,9 @@ export const canaryReaders: Readonly<Record<string, AnnotationReader>> = {
     if (servesCanaries !== true)
       return { warns: `is not permitted, so this Ingress gets no requests: ${permissionAdvice}` };
     const validAnnotationOf: AnnotationLookup = (name) => {
-      const written = annotationOf(name);
-      return written !== undefined && checks[name]?.(written, annotationOf) === undefined
-        ? written
+      const annotation = annotationOf(name);
+      return annotation !== undefined && checks[name]?.(annotation, annotationOf) === undefined
+        ? annotation
         : undefined;
     };
     const total = Number(validAnnotationOf('canary-weight-total') ?? defaultTotal);
@@ -91,13 +91,13 @@ function listHeaderTests(
   annotationOf: AnnotationLookup,
   validAnnotationOf: AnnotationLookup,
 ): readonly CanaryTest[] {
-  const written = validAnnotationOf('canary-by-header')?.toLowerCase();
+  const headerName = validAnnotationOf('canary-by-header')?.toLowerCase();
   const [value, pattern] = [
     validAnnotationOf('canary-by-header-value'),
     validAnnotationOf('canary-by-header-pattern'),
   ];
-  // nginx does not tell "_" from "-" in the name.
-  const names = written === undefined ? [] : new Set([written, written.replaceAll('_', '-')]);
+  // nginx treats "_" and "-" in the name of a header as equal.
+  const names = headerName === undefined ? [] : new Set([headerName, headerName.replaceAll('_', '-')]);
   return [...names].flatMap((name): readonly CanaryTest[] => {
     if (value !== undefined) return [{ header: { type: 'Exact', name, value }, isForCanary: true }];
     if (pattern !== undefined)
@@ -123,6 +123,10 @@ function listCookieTests(validAnnotationOf: AnnotationLookup): readonly CanaryTe
   );
 }
 
+/**
+ * `isOpenEnded` lets the pattern match only the beginning of the header. `label` is what users read instead of the
+ * pattern.
+ */
 function regexTest(name: string, value: string, label: string): HeaderTest {
   return { type: 'RegularExpression', name, value, isOpenEnded: true, label };
 }

@@ -14,13 +14,13 @@ interface ListenerRoutes {
   readonly routes: readonly ServedRoute[];
 }
 
-type Admits = (listener: GatewayListener, namespace: string) => boolean;
+type AdmitsNamespace = (listener: GatewayListener, namespace: string) => boolean;
 
 /** The result of admitting Ingresses to one listener. */
 export interface IngressAdmission {
   /** The hosts for which the listener presents each Secret, by `namespace/name`. */
   readonly secrets: ReadonlyMap<string, readonly string[]>;
-  /** The routes that have lost their host or their certificate. */
+  /** The problem of each route whose host belongs to another namespace, or whose certificate is not presented. */
   readonly problems: ReadonlyMap<IngressRoute, Problem>;
   /** For `ssl-passthrough`: the route that gets the undecrypted TLS connections of each host. */
   readonly passthroughRoutes?: ReadonlyMap<string, IngressRoute>;
@@ -29,13 +29,13 @@ export interface IngressAdmission {
 /** Removes the routes of Ingresses that would take a host from another namespace. */
 export function admitIngresses<Listener extends ListenerRoutes>(
   listeners: readonly Listener[],
-  admits: Admits,
+  admits: AdmitsNamespace,
   quotas: Quotas = defaultQuotas,
 ): readonly (Listener & { readonly ingresses?: IngressAdmission })[] {
   if (!listeners.some(({ routes }) => routes.some(isIngressRoute))) return listeners;
   const states = listeners.map((attached) => ({
     attached,
-    lost: new Set<ServedRoute>(),
+    rejectedRoutes: new Set<ServedRoute>(),
     secrets: new Map<string, string[]>(),
     problems: new Map<IngressRoute, Problem>(),
   }));
@@ -56,11 +56,12 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     const isShared =
       isForeign && sharesHosts(route) && !owner.isExclusive && rank >= rankOf(host, owner.namespace);
     if (isIngressRoute(route) && isForeign && !isShared) {
-      state.lost.add(route);
-      state.problems.set(route, describeLoss(route, host));
+      state.rejectedRoutes.add(route);
+      state.problems.set(route, describeTakenHost(route, host));
       continue;
     }
     owners.register(host, route, route.hostnames.length === 0 && host.startsWith('*'));
+    // A listener with `isForIngresses` presents the certificates of its Ingresses.
     if (!isIngressRoute(route) || state.attached.listener.tls?.isForIngresses !== true) continue;
     const { namespace, ingress } = route;
     if (ingress.secretName === undefined) continue;
@@ -73,18 +74,19 @@ export function admitIngresses<Listener extends ListenerRoutes>(
         message: `Secret ${secret} is not used${why}`,
       });
   }
-  return states.map(({ attached, lost, secrets, problems }) => ({
+  return states.map(({ attached, rejectedRoutes, secrets, problems }) => ({
     ...attached,
-    routes: attached.routes.filter((route) => !lost.has(route)),
+    routes: attached.routes.filter((route) => !rejectedRoutes.has(route)),
     ingresses: { secrets, problems },
   }));
 }
 
+/** Whether the route comes from an Ingress whose class lets namespaces share a host. */
 export function sharesHosts(route: ServedRoute): boolean {
   return isIngressRoute(route) && route.ingress.sharesHosts === true;
 }
 
-function describeLoss({ rules, ingress }: IngressRoute, host: string): Problem {
+function describeTakenHost({ rules, ingress }: IngressRoute, host: string): Problem {
   const paths = [...new Set(rules.flatMap(({ written }) => (written?.isProtected ? written.path : [])))];
   const listed = paths.slice(0, 4).join(', ') + (paths.length > 4 ? ' and more' : '');
   const message =
@@ -104,7 +106,7 @@ function describeLoss({ rules, ingress }: IngressRoute, host: string): Problem {
  * nothing, since tenants write them.
  * @returns a function that tells how specific the reservation of a host for a namespace is, or 0 without one
  */
-function rankReservations(listeners: readonly ListenerRoutes[], admits: Admits) {
+function rankReservations(listeners: readonly ListenerRoutes[], admits: AdmitsNamespace) {
   const reserving = listeners
     .map(({ listener }) => listener)
     .filter(
@@ -124,7 +126,10 @@ function rankReservations(listeners: readonly ListenerRoutes[], admits: Admits) 
 
 interface HostOwner {
   readonly namespace: string;
-  /** Which hosts below a wildcard are owned too. */
+  /**
+   * For a wildcard, which hosts below it are owned too: none, those with one more label (as for an Ingress), or all (as
+   * for a route).
+   */
   reach: 'None' | 'OneLabel' | 'All';
   /** Whether the host has an Ingress whose class shares no hosts. */
   isExclusive?: boolean;
@@ -136,9 +141,12 @@ interface HostOwner {
  */
 class HostOwners {
   readonly #owners = new Map<string, HostOwner>();
-  /** The first route of each namespace with a host directly below each wildcard. */
-  readonly #below = new Map<string, Map<string, ServedRoute>>();
-  readonly #secrets = new Map<string, Set<string>>();
+  /**
+   * By wildcard and then by namespace: the first route with a host directly below the wildcard, such as `a.example.org`
+   * below `*.example.org`.
+   */
+  readonly #routesBelowWildcard = new Map<string, Map<string, ServedRoute>>();
+  readonly #secretsByNamespace = new Map<string, Set<string>>();
 
   /** Returns the owner of the most specific hostname or wildcard that covers the host. */
   find(host: string): HostOwner | undefined {
@@ -161,8 +169,8 @@ class HostOwners {
     this.#owners.set(host, owner);
     if (host.startsWith('*')) return;
     const wildcard = host.replace(/^[^.]+/, '*');
-    const below = this.#below.get(wildcard) ?? new Map<string, ServedRoute>();
-    this.#below.set(wildcard, below.set(namespace, below.get(namespace) ?? route));
+    const below = this.#routesBelowWildcard.get(wildcard) ?? new Map<string, ServedRoute>();
+    this.#routesBelowWildcard.set(wildcard, below.set(namespace, below.get(namespace) ?? route));
   }
 
   /**
@@ -171,15 +179,15 @@ class HostOwners {
    */
   admitCertificate(host: string, route: ServedRoute, secret: string, maxSecrets: number): string | undefined {
     const { namespace } = route;
-    const below = [...(this.#below.get(host)?.values() ?? [])].filter(
+    const routesBelow = [...(this.#routesBelowWildcard.get(host)?.values() ?? [])].filter(
       (other) => !sharesHosts(other) || !sharesHosts(route),
     );
-    if (below.some((other) => other.namespace !== namespace && compareAge(other, route) < 0))
+    if (routesBelow.some((other) => other.namespace !== namespace && compareAge(other, route) < 0))
       return ` for ${host}, because it would also be presented for an older host of another namespace.`;
-    const secrets = this.#secrets.get(namespace) ?? new Set<string>();
+    const secrets = this.#secretsByNamespace.get(namespace) ?? new Set<string>();
     if (!secrets.has(secret) && secrets.size >= maxSecrets)
       return `, because it comes after the first ${maxSecrets} certificates of its namespace.`;
-    this.#secrets.set(namespace, secrets.add(secret));
+    this.#secretsByNamespace.set(namespace, secrets.add(secret));
     return undefined;
   }
 }

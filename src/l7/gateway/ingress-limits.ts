@@ -3,7 +3,7 @@ import type { RequestRate } from '#api';
 import {
   advisePermission,
   isTrue,
-  cidrListRule,
+  cidrListRequirement,
   readCidrs,
   readCount,
   type AnnotationEffect,
@@ -11,7 +11,7 @@ import {
   type AnnotationReader,
 } from './ingress-settings.ts';
 
-const defaultMultiplier = 5;
+const defaultBurstMultiplier = 5;
 
 export const limitReaders: Readonly<Record<string, AnnotationReader>> = {
   'proxy-body-size': (...input) => {
@@ -29,7 +29,7 @@ export const limitReaders: Readonly<Record<string, AnnotationReader>> = {
   'limit-burst-multiplier': (...input) =>
     readCount(input[0])
       ? findBlocker(...input)
-      : { warns: `has no effect: it must be a whole number from 1, so ${defaultMultiplier} applies` },
+      : { warns: `has no effect: it must be a whole number from 1, so ${defaultBurstMultiplier} applies` },
   'limit-allowlist': checkExemptions,
   'limit-whitelist': (...input) =>
     input[2]('limit-allowlist') === undefined
@@ -55,7 +55,7 @@ function findBlocker(
 }
 
 function checkExemptions(...input: Parameters<AnnotationReader>): AnnotationEffect {
-  return readCidrs(input[0]) ? findBlocker(...input) : { warns: `has no effect: it ${cidrListRule}` };
+  return readCidrs(input[0]) ? findBlocker(...input) : { warns: `has no effect: it ${cidrListRequirement}` };
 }
 
 function rateReader(per: RequestRate['per']): AnnotationReader {
@@ -71,7 +71,7 @@ function rateReader(per: RequestRate['per']): AnnotationReader {
     // a client that should be exempt.
     const exempt = readExemptions(annotationOf);
     if (exempt === undefined) return warnOfLostProtection('the list of its exempt clients is malformed');
-    const burst = requests * (readCount(annotationOf('limit-burst-multiplier')) || defaultMultiplier);
+    const burst = requests * (readCount(annotationOf('limit-burst-multiplier')) || defaultBurstMultiplier);
     settings.rateLimit = { rates: [{ requests, per, burst }, ...(settings.rateLimit?.rates ?? [])], exempt };
     return undefined;
   };

@@ -1,6 +1,6 @@
 /**
  * Models the `location` blocks that ingress-nginx generates for the paths of one host, and which of them nginx chooses
- * for a request.
+ * for a request. A `WrittenPath` is a path as the user wrote it in an Ingress.
  */
 import { compilePattern } from '#api';
 import { compareText } from '#base';
@@ -10,6 +10,7 @@ import { matchRegexLocation, matchTextLocation, splitPattern, type PathMatch } f
 export interface Location {
   /** The path of an Ingress from which the location is generated. */
   readonly owner: WrittenPath;
+  /** The path or pattern that follows the word `location` in nginx's configuration. */
   readonly text: string;
   /** Our equivalent of the location. It matches all requests of the location, and seldom others. */
   readonly match: PathMatch;
@@ -25,18 +26,25 @@ export class Locations {
    */
   readonly arePatterns: boolean;
   readonly #byOwner: ReadonlyMap<WrittenPath, readonly Location[]>;
+  /** By the text with which all request paths of a location begin. */
   readonly #byStart: ReadonlyMap<string, readonly Location[]>;
 
   /** @param paths the oldest first */
   constructor(paths: readonly WrittenPath[]) {
-    const kept = [...Map.groupBy(paths, ({ path, pathType }) => `${pathType} ${path}`).values()].flatMap(
-      (equal) => equal.slice(0, 1),
+    const uniquePaths = [
+      ...Map.groupBy(paths, ({ path, pathType }) => `${pathType} ${path}`).values(),
+    ].flatMap((duplicates) => duplicates.slice(0, 1));
+    const exactPaths = new Set(
+      uniquePaths.flatMap(({ path, pathType }) => (pathType === 'Exact' ? [path] : [])),
     );
-    const exact = new Set(kept.flatMap(({ path, pathType }) => (pathType === 'Exact' ? [path] : [])));
-    const arePatterns = kept.some(({ isPattern }) => isPattern);
-    const all = kept
+    const arePatterns = uniquePaths.some(({ isPattern }) => isPattern);
+    const all = uniquePaths
       .flatMap((owner) =>
-        listTexts(owner, exact).map(([text, isExact]) => ({ owner, text, isExact: isExact && !arePatterns })),
+        listTexts(owner, exactPaths).map(([text, isExact]) => ({
+          owner,
+          text,
+          isExact: isExact && !arePatterns,
+        })),
       )
       .toReversed()
       .toSorted(
@@ -57,7 +65,7 @@ export class Locations {
     this.#byStart = Map.groupBy(all, ({ match }) => this.foldCase(match.start ?? match.path.value));
   }
 
-  /** Returns none for a path that repeats an older one. */
+  /** Returns the locations of a path, or none if the path repeats an older one. */
   of(path: WrittenPath): readonly Location[] {
     return this.#byOwner.get(path) ?? [];
   }
@@ -104,10 +112,11 @@ export class Locations {
  */
 function listTexts(
   { path, pathType, isPattern }: WrittenPath,
-  exact: ReadonlySet<string>,
+  exactPaths: ReadonlySet<string>,
 ): readonly (readonly [text: string, isExact: boolean])[] {
+  // The path type `Default` stands for the default backend of an Ingress.
   if (pathType === 'Default') return [['', false]];
   if (pathType !== 'Prefix' || isPattern || path === '/') return [[path, pathType === 'Exact']];
-  const below = [path.replace(/\/?$/, '/'), false] as const;
-  return exact.has(path) ? [below] : [below, [path, true]];
+  const prefixLocation = [path.replace(/\/?$/, '/'), false] as const;
+  return exactPaths.has(path) ? [prefixLocation] : [prefixLocation, [path, true]];
 }

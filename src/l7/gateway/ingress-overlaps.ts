@@ -13,15 +13,16 @@ interface RankedPath {
 }
 
 interface MeasuredPath extends RankedPath {
+  /** The length by which the L7 switch orders the path. */
   readonly length: number;
   /** The text with which all its requests begin. */
   readonly start: string;
   /** Whether it also matches in other letter cases, only because its host ignores case. */
-  readonly hasCases: boolean;
+  readonly matchesOtherCases: boolean;
 }
 
 /** The lengths that exact and unsupported paths count as. They exceed the length of any other path. */
-const lengths = { exact: 2e6, unsupported: 1e6 } as const;
+const specialLengths = { exact: 2e6, unsupported: 1e6 } as const;
 
 /**
  * @param paths the oldest first
@@ -35,21 +36,21 @@ export function describeOverlaps(
     .flatMap((path) => measure(path, ignoresCase) ?? [])
     .toSorted((a, b) => b.length - a.length);
   const protectedPaths = [...longestFirst.entries()].filter(([, { path }]) => path.isProtected);
-  const losses = new Map<WrittenPath, string>();
+  const warnings = new Map<WrittenPath, string>();
   for (const [openIndex, openPath] of longestFirst.entries()) {
     if (openPath.path.isProtected) continue;
     const [protectedIndex, protectedPath] =
       protectedPaths.find(
         ([, candidate]) => candidate.rank <= openPath.rank && mayOverlap(candidate, openPath),
       ) ?? [];
-    if (protectedIndex === undefined || (protectedIndex > openIndex && !openPath.hasCases)) continue;
+    if (protectedIndex === undefined || (protectedIndex > openIndex && !openPath.matchesOtherCases)) continue;
     const lost = protectedIndex < openIndex ? 'the requests' : 'the requests in another letter case';
-    losses.set(
+    warnings.set(
       openPath.path,
       `loses ${lost} that also match the protected path ${protectedPath?.path.path}, unlike in ingress-nginx`,
     );
   }
-  return losses;
+  return warnings;
 }
 
 function measure({ path, rank }: RankedPath, ignoresCase: boolean): MeasuredPath | undefined {
@@ -58,16 +59,18 @@ function measure({ path, rank }: RankedPath, ignoresCase: boolean): MeasuredPath
   const isPattern = match.path.type === 'RegularExpression';
   const start = match.start ?? (isPattern ? startOfPattern(path.path) : `${prefixOf(match)}/`);
   let length = path.pathType === 'Default' ? -1 : (match.prefixLength ?? prefixOf(match).length);
-  if (match.path.type === 'Exact') length = lengths.exact;
-  if (path.closedStart !== undefined) length = lengths.unsupported;
-  const hasCases = ignoresCase && !isPattern && /[a-z]/i.test(start);
-  return { path, rank, length, hasCases, start: ignoresCase ? start.toLowerCase() : start };
+  if (match.path.type === 'Exact') length = specialLengths.exact;
+  // `closedStart` is set if the path is protected but not supported, so that its requests must fail.
+  if (path.closedStart !== undefined) length = specialLengths.unsupported;
+  const matchesOtherCases = ignoresCase && !isPattern && /[a-z]/i.test(start);
+  return { path, rank, length, matchesOtherCases, start: ignoresCase ? start.toLowerCase() : start };
 }
 
 function mayOverlap(a: MeasuredPath, b: MeasuredPath): boolean {
   const includes = (outer: MeasuredPath, inner: MeasuredPath): boolean =>
-    outer.length === lengths.exact
-      ? inner.length === lengths.exact && inner.path.path.toLowerCase() === outer.path.path.toLowerCase()
+    outer.length === specialLengths.exact
+      ? inner.length === specialLengths.exact &&
+        inner.path.path.toLowerCase() === outer.path.path.toLowerCase()
       : inner.start.startsWith(outer.start);
   return includes(a, b) || includes(b, a);
 }

@@ -16,7 +16,10 @@ interface ListenerRoutes extends ValidatedListener {
   readonly ingresses?: IngressAdmission;
 }
 
-/** A route whose passthrough is rejected keeps its HTTP rules. They have no backend, so its requests fail. */
+/**
+ * Records for each listener which routes get passthrough. A route whose passthrough is rejected keeps its HTTP rules.
+ * They have no backend, so its requests fail.
+ */
 export function admitPassthrough(
   gateway: GatewayRecord,
   listeners: readonly ListenerRoutes[],
@@ -64,8 +67,9 @@ export function admitPassthrough(
 }
 
 /**
- * Whether the route only serves ACME challenges. cert-manager adds an Ingress for them at each renewal. It needs only
- * HTTP, so it does not prevent passthrough.
+ * Whether the route only serves ACME challenges, and has no annotation that makes other paths of the host fail
+ * (`hostClosure`). cert-manager adds an Ingress for the challenges at each renewal. It needs only HTTP, so it does not
+ * prevent passthrough.
  */
 function isAcmeSolver(route: ServedRoute): boolean {
   return (

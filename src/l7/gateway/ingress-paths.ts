@@ -74,7 +74,7 @@ export function matchRegexLocation(path: string): PathMatch {
       ? { path: { type: 'PathPrefix', value: literal || '/' } }
       : matchPathsStartingWith(/^\/[(.]/.test(ending) ? `${literal}/` : literal);
   // In nginx's `^a|b`, the anchor binds only the first alternative, so the others may match anywhere in the path.
-  const pattern = toPattern(admitEscapes(splitAlternatives(encodePath(path)).join('|.*')));
+  const pattern = toPattern(allowPercentEncoding(splitAlternatives(encodePath(path)).join('|.*')));
   return matchOrWiden(pattern, path, startOfPattern(path));
 }
 
@@ -83,7 +83,7 @@ export function matchTextLocation(path: string, isExact: boolean): PathMatch {
   const value = encodePath(path);
   if (/^[-\w/.~%]*$/.test(value) && isRoutePath(value))
     return isExact ? { path: { type: 'Exact', value } } : matchPathsStartingWith(value);
-  const pattern = admitEscapes(value.replaceAll(/[^\w/]/g, String.raw`\$&`)) + (isExact ? '' : '.*');
+  const pattern = allowPercentEncoding(value.replaceAll(/[^\w/]/g, String.raw`\$&`)) + (isExact ? '' : '.*');
   return matchOrWiden(pattern, path, /^\/[-\w/.~]{0,200}/.exec(value)?.[0] ?? '/');
 }
 
@@ -100,14 +100,17 @@ export function startOfPattern(pattern: string): string {
   return splitAlternatives(pattern).length > 1 ? '/' : start.replaceAll('\\', '');
 }
 
-function matchPattern(value: string, written: string): PathMatch {
-  return { path: { type: 'RegularExpression', value }, prefixLength: written.length };
+/**
+ * Against other matches, a regular expression counts as a path prefix that is as long as the path that the user wrote.
+ */
+function matchPattern(value: string, writtenPath: string): PathMatch {
+  return { path: { type: 'RegularExpression', value }, prefixLength: writtenPath.length };
 }
 
 /** If the regular expression is not supported, matches all paths that begin with `start` instead. */
-function matchOrWiden(pattern: string, written: string, start: string): PathMatch {
+function matchOrWiden(pattern: string, writtenPath: string, start: string): PathMatch {
   return findPatternProblem(pattern) === undefined
-    ? { ...matchPattern(pattern, written), start }
+    ? { ...matchPattern(pattern, writtenPath), start }
     : matchPathsStartingWith(start);
 }
 
@@ -123,7 +126,7 @@ function encodePath(path: string): string {
  * Lets each reserved character of a pattern also match its percent-encoded form. The L7 switch does not decode reserved
  * characters, but for nginx `/%40me` is `/@me`.
  */
-function admitEscapes(pattern: string): string {
+function allowPercentEncoding(pattern: string): string {
   return pattern.replaceAll(
     /\[(?:\\.|[^\]\\])*\]|\(\?.|\{[\d,]*\}|(\\?[!&',:;=@]|\\[$()*+])|\\./g,
     (all, reserved?: string) =>

@@ -2,8 +2,12 @@
  * Merges the Ingresses of a host, and ranks their paths. A protected path (one with a login or source ranges, for
  * example) gets every request that nginx would give it. An open path, which has no protection, keeps the meaning of its
  * `pathType`, and its Ingress gets a warning where nginx differs.
+ *
  * The L7 switch orders the matches of a host in two ways: by this rank, which follows nginx, and by length, as the
  * Gateway API does. A match with `onlyBy` counts in only one of the two orders.
+ *
+ * The `written` of a rule is its path as the user wrote it. The `start` of a match is the text with which all its
+ * request paths begin.
  */
 import { compareText, isSameList, memoizeWith, objectKey, type Problem } from '#base';
 import { ruleOf, type HttpRouteRuleRecord, type WrittenPath } from '#cluster';
@@ -15,7 +19,7 @@ import { isCanary, joinCanaries } from './ingress-canaries.ts';
 import { Locations } from './ingress-locations.ts';
 import { describeOverlaps } from './ingress-overlaps.ts';
 import { isAcmeChallenge, matchPathsStartingWith, toPattern, type PathMatch } from './ingress-paths.ts';
-import { nginxDifference, hostConditions } from './ingress-routes.ts';
+import { nginxDifference, wildcardHostConditions } from './ingress-routes.ts';
 import { groupByHost, type HostSharingLookups } from './ingress-sharing.ts';
 import { normalizePath, prefixesOf, prefixOf } from './paths.ts';
 
@@ -32,7 +36,7 @@ const ranks = { exact: 1e6, takenExact: 3e6, appRoot: 4e6, closed: 5e6, challeng
 const rankIncrement = 2 ** -20;
 
 /** Unchanged hosts must keep the identity of their routes, because quotas and translations are cached by it. */
-const joinOnce = memoizeWith(
+const joinHostCached = memoizeWith(
   (_oldest: IngressRoute, all: readonly IngressRoute[]) =>
     joinCanaries(joinHost(all.filter((route) => !isCanary(route))), all.filter(isCanary)),
   isSameList,
@@ -40,16 +44,16 @@ const joinOnce = memoizeWith(
 
 export function joinIngresses(
   routes: readonly IngressRoute[],
-  world: HostSharingLookups,
+  lookups: HostSharingLookups,
 ): readonly IngressRoute[] {
   const servedHosts = new Set(routes.flatMap((route) => (isCanary(route) ? [] : route.hostnames)));
-  return groupByHost(routes, world).flatMap((unordered) => {
-    const before = unordered.toSorted(compareAge);
-    const [first] = before;
+  return groupByHost(routes, lookups).flatMap((unordered) => {
+    const oldestFirst = unordered.toSorted(compareAge);
+    const [first] = oldestFirst;
     if (first === undefined) return [];
-    const after = joinOnce(first, before);
+    const joined = joinHostCached(first, oldestFirst);
     // As in ingress-nginx, a host wins against an alias.
-    return after.filter(
+    return joined.filter(
       ({ ingress, hostnames }) => ingress.isAlias !== true || !servedHosts.has(hostnames.join()),
     );
   });
@@ -61,45 +65,48 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   // Some annotations, such as `server-snippet`, may protect paths of the whole host. We cannot apply them, so requests
   // for those paths fail for all Ingresses of the host (`hostClosure`).
   const hostClosingRoutes = routes.filter(({ ingress }) => ingress.hostClosure !== undefined);
-  const isShared = new Set(routes.map(objectKey)).size > 1;
-  const withTls = routes.find(({ ingress }) => ingress.hasTls === true);
+  const hasSeveralIngresses = new Set(routes.map(objectKey)).size > 1;
+  const routeWithTls = routes.find(({ ingress }) => ingress.hasTls === true);
   const ranked = routes.map((route) => {
     const { ingress, hostnames } = route;
-    const closed = (isShared ? (ingress.hostClosure?.starts ?? []) : []).flatMap((start) =>
-      withCases({ ...matchPathsStartingWith(start), rank: ranks.closed }, host.ignoresCase),
+    const closedMatches = (hasSeveralIngresses ? (ingress.hostClosure?.starts ?? []) : []).flatMap((start) =>
+      withLowerCaseCopy({ ...matchPathsStartingWith(start), rank: ranks.closed }, host.ignoresCase),
     );
-    const conditions = { headers: hostConditions(hostnames[0]), queryParams: [] };
+    const conditions = { headers: wildcardHostConditions(hostnames[0]), queryParams: [] };
     const rules = [
       ...route.rules.map((record) =>
-        withMatches(record, record.written ? host.matchesOf(record.written) : appRoot),
+        withMatches(record, record.written ? host.matchesOf(record.written) : appRootMatches),
       ),
-      ...closed.map((match) => closedRule([{ ...match, ...conditions }])),
+      ...closedMatches.map((match) => closedRule([{ ...match, ...conditions }])),
     ];
     const problems = [
       ...route.rules.flatMap(({ written }) => (written ? host.differencesOf(written) : [])),
       ...hostClosingRoutes
-        .filter((closer) => objectKey(closer) !== objectKey(route))
+        .filter((closingRoute) => objectKey(closingRoute) !== objectKey(route))
         .slice(0, 4)
-        .map(describeClosure),
-      ...(withTls && ingress.lacksRedirect === true ? [describePlainHttp(withTls)] : []),
+        .map(describeClosedHost),
+      ...(routeWithTls && ingress.lacksRedirect === true ? [describePlainHttp(routeWithTls)] : []),
     ];
     return { ...route, rules, ingress: { ...ingress, problems } };
   });
   return [...ranked, ...closeAliases(ranked)];
 }
 
-const root: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
+const rootMatch: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
 /**
  * The matches for the redirect of `app-root`. It reaches no server and so bypasses no protection, and comes first both
  * by rank and by length.
  */
-const appRoot: readonly PathMatch[] = [root, { ...root, prefixLength: Infinity, onlyBy: 'Length' }];
+const appRootMatches: readonly PathMatch[] = [
+  rootMatch,
+  { ...rootMatch, prefixLength: Infinity, onlyBy: 'Length' },
+];
 
 /**
  * Matches everything below the start of a protected path that we do not support. It is unknown which requests that path
  * means, so by length this match beats all but exact paths.
  */
-function closeStart(start: string): PathMatch {
+function matchUnsupportedPath(start: string): PathMatch {
   const value = toPattern(start.replaceAll('.', String.raw`\.`));
   return { path: { type: 'RegularExpression', value }, rank: 0, ignoresCase: true, onlyBy: 'Length' };
 }
@@ -125,8 +132,8 @@ class HostPaths {
     this.#locations = new Locations(paths);
     this.#rankOwnMatches(paths);
     for (const path of paths.filter((candidate) => !isAcmeChallenge(candidate))) {
-      this.#compareReach(path);
-      this.#compareRoot(path);
+      this.#handleWiderLocations(path);
+      this.#handleShortestRequests(path);
       if (this.#locations.of(path).length === 0)
         this.#differences.set(
           path,
@@ -146,9 +153,9 @@ class HostPaths {
 
   matchesOf(path: WrittenPath): readonly PathMatch[] {
     const ranked = (this.#matches.get(path) ?? [])
-      .flatMap((match) => withCases(match, this.ignoresCase))
+      .flatMap((match) => withLowerCaseCopy(match, this.ignoresCase))
       .map((match, index): PathMatch => (index === 0 ? match : { ...match, onlyBy: 'Rank' }));
-    return path.closedStart === undefined ? ranked : [...ranked, closeStart(path.closedStart)];
+    return path.closedStart === undefined ? ranked : [...ranked, matchUnsupportedPath(path.closedStart)];
   }
 
   differencesOf(path: WrittenPath): readonly Problem[] {
@@ -157,7 +164,10 @@ class HostPaths {
     );
   }
 
-  /** The order is that of nginx, except that an open prefix never hides a longer one, as `/(.*)` would hide `/ui`. */
+  /**
+   * Ranks the match that each path has by itself. The order is that of nginx, except that an open prefix never hides a
+   * longer one, as `/(.*)` would hide `/ui`.
+   */
   #rankOwnMatches(paths: readonly WrittenPath[]): void {
     const locations = this.#locations;
     const openPrefixRanks = new Map<string, number>();
@@ -181,7 +191,9 @@ class HostPaths {
       else if (match.path.type === 'PathPrefix' && path.pathType !== 'Default') {
         rank = Math.max(
           rank,
-          ...prefixesOf(prefix).map((above) => (openPrefixRanks.get(above) ?? -2) + rankIncrement),
+          ...prefixesOf(prefix).map(
+            (shorterPrefix) => (openPrefixRanks.get(shorterPrefix) ?? -2) + rankIncrement,
+          ),
         );
         if (!path.isProtected) openPrefixRanks.set(prefix, rank);
       }
@@ -197,11 +209,16 @@ class HostPaths {
     const { match } = path;
     if (!path.isProtected || path.pathType === 'Default' || match?.path.type !== 'PathPrefix') return;
     const prefix = prefixOf(match);
+    // `owner` is the path whose nginx location gets a sample request below the prefix.
     const { owner } = this.#locations.choose(`${prefix}/x`) ?? {};
     if (owner?.match === undefined || owner.isProtected) return;
-    const longer =
+    const lengthDifference =
       (owner.match.prefixLength ?? prefixOf(owner.match).length) - (match.prefixLength ?? prefix.length);
-    if (longer < 0 || (longer === 0 && oldestFirst.indexOf(owner) > oldestFirst.indexOf(path))) return;
+    if (
+      lengthDifference < 0 ||
+      (lengthDifference === 0 && oldestFirst.indexOf(owner) > oldestFirst.indexOf(path))
+    )
+      return;
     if (owner.match.path.type !== 'RegularExpression' && prefixOf(owner.match) !== prefix) return;
     this.#differences.set(
       path,
@@ -213,13 +230,13 @@ class HostPaths {
    * Handles a path that matches more in nginx than its `pathType` says, as `/login` matches `/login.php`. A protected
    * path gets those requests too, and an open one gets a warning.
    */
-  #compareReach(path: WrittenPath): void {
+  #handleWiderLocations(path: WrittenPath): void {
     const ownMatch = path.match;
     if (ownMatch === undefined) return;
     const wider = this.#locations.of(path).filter(({ match }) => !covers(ownMatch, match));
     if (path.isProtected)
       this.#matches.get(path)?.push(...wider.map(({ match, rank }) => ({ ...match, rank })));
-    else if (wider.length > 0) this.#differences.set(path, this.#describeReach(path));
+    else if (wider.length > 0) this.#differences.set(path, this.#describeWiderLocation(path));
     if (path.pathType === 'Exact' && /.\/$/.test(path.path) && !this.ignoresCase)
       this.#differences.set(
         path,
@@ -227,7 +244,7 @@ class HostPaths {
       );
   }
 
-  #describeReach(path: WrittenPath): string {
+  #describeWiderLocation(path: WrittenPath): string {
     const { type, value } = path.match?.path ?? {};
     if (type === 'RegularExpression' || /[^-\w/.~]/.test(value ?? ''))
       return this.#locations.isExpression(path) && type !== 'RegularExpression'
@@ -240,16 +257,16 @@ class HostPaths {
    * Handles the shortest request paths of a match, which nginx may give to another location: we match `/a` for
    * `/a/(.*)`, and nginx does not. If that location is protected, it gets those requests here too.
    */
-  #compareRoot(path: WrittenPath): void {
+  #handleShortestRequests(path: WrittenPath): void {
     const { match } = path;
     if (match === undefined || match.path.type === 'RegularExpression' || path.pathType === 'Default') return;
-    const roots = (this.#matches.get(path) ?? []).flatMap((pathMatch) => {
+    const shortestPaths = (this.#matches.get(path) ?? []).flatMap((pathMatch) => {
       if (pathMatch.path.type === 'RegularExpression' || pathMatch.rank === ranks.takenExact) return [];
       return pathMatch.path.type === 'Exact' || pathMatch.start
         ? [pathMatch.path.value]
         : [`${prefixOf(pathMatch)}/`, prefixOf(pathMatch) || '/'];
     });
-    for (const requestPath of new Set(roots)) {
+    for (const requestPath of new Set(shortestPaths)) {
       const { owner } = this.#locations.choose(requestPath) ?? {};
       if (owner === path) continue;
       const exact: PathMatch = {
@@ -280,7 +297,7 @@ function covers(outer: PathMatch, inner: PathMatch): boolean {
  * If the host ignores case, adds a lower-case copy of the match. The L7 switch looks a path up as it was sent, and then
  * in lower case.
  */
-function withCases(match: PathMatch, ignoresCase: boolean): readonly PathMatch[] {
+function withLowerCaseCopy(match: PathMatch, ignoresCase: boolean): readonly PathMatch[] {
   if (!ignoresCase) return [match];
   const { start } = match;
   const isPattern = match.path.type === 'RegularExpression';
@@ -294,7 +311,7 @@ function withCases(match: PathMatch, ignoresCase: boolean): readonly PathMatch[]
   ];
 }
 
-function describeClosure({ namespace, name, hostnames, ingress: { hostClosure } }: IngressRoute): Problem {
+function describeClosedHost({ namespace, name, hostnames, ingress: { hostClosure } }: IngressRoute): Problem {
   const message =
     `Requests for ${hostnames[0] ?? 'unknown hosts'} that begin with ${hostClosure?.starts.join(' or ')} fail, because ` +
     `ingress-nginx applies the annotation ${hostClosure?.annotation} of Ingress ${namespace}/${name} to the whole host.`;

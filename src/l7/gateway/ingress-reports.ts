@@ -33,23 +33,23 @@ export function isServedDespite({ reason }: Pick<Problem, 'reason'>): boolean {
  * Reports for each Ingress whether a Gateway serves it, and its problems.
  * @param routes all that name the Gateway
  * @param listeners with their routes before the quotas are applied
- * @param excess the routes that exceed a quota
+ * @param routesOverQuota the routes that exceed a quota
  * @returns the reports by the `namespace/name` of each Ingress that has routes
  */
 export function reportIngresses(
   routes: readonly ServedRoute[],
   listeners: readonly AttachedListener[],
-  excess?: RoutesOverQuota,
+  routesOverQuota?: RoutesOverQuota,
 ): ReadonlyMap<string, IngressReport> {
-  const valid = listeners.filter(({ problem }) => problem === undefined);
-  const attached = valid.map((listener) => ({ ...listener, routeSet: new Set(listener.routes) }));
-  const check = (route: IngressRoute): IngressReport => {
+  const validListeners = listeners.filter(({ problem }) => problem === undefined);
+  const attached = validListeners.map((listener) => ({ ...listener, routeSet: new Set(listener.routes) }));
+  const reportRoute = (route: IngressRoute): IngressReport => {
     const { namespace, ingress } = route;
-    const serving = attached.filter(({ routeSet }) => routeSet.has(route));
-    const problems = valid.flatMap(({ ingresses }) => ingresses?.problems.get(route) ?? []);
+    const servingListeners = attached.filter(({ routeSet }) => routeSet.has(route));
+    const problems = validListeners.flatMap(({ ingresses }) => ingresses?.problems.get(route) ?? []);
     const secret = objectKey({ namespace, name: ingress.secretName ?? '' });
-    const isPresented = serving.some(({ ingresses }) => ingresses?.secrets.has(secret));
-    if (problems.length === 0 && serving.length === 0) problems.push(noListener(route));
+    const isPresented = servingListeners.some(({ ingresses }) => ingresses?.secrets.has(secret));
+    if (problems.length === 0 && servingListeners.length === 0) problems.push(describeMissingListener(route));
     else if (
       problems.length === 0 &&
       ingress.secretName !== undefined &&
@@ -59,27 +59,29 @@ export function reportIngresses(
       const message = `Secret ${secret} is not used, because no HTTPS listener of its host has the option for the certificates of Ingresses.`;
       problems.push({ reason: 'CertificateUnused', message });
     }
-    if (serving.length > 0) problems.push(...(ingress.problems ?? []));
+    if (servingListeners.length > 0) problems.push(...(ingress.problems ?? []));
     if (
       ingress.hasTls === true &&
       ingress.secretName === undefined &&
-      serving.some((listener) => lacksCertificate(listener, route))
+      servingListeners.some((listener) => lacksCertificate(listener, route))
     )
-      problems.push(noCertificate(route));
-    const rejection = excess?.get(route);
+      problems.push(describeMissingCertificate(route));
+    const rejection = routesOverQuota?.get(route);
     return {
-      isServed: serving.length > 0 && rejection === undefined,
+      isServed: servingListeners.length > 0 && rejection === undefined,
       secrets: isPresented && !ingress.passthrough ? [secret] : [],
       problems: rejection === undefined ? problems : [...problems, rejection],
     };
   };
-  const served = valid.flatMap((listener) => listener.routes).filter((route) => excess?.has(route) !== true);
+  const served = validListeners
+    .flatMap((listener) => listener.routes)
+    .filter((route) => routesOverQuota?.has(route) !== true);
   const servedCanaries = new Set(served.filter(isIngressRoute).flatMap(listCanaries));
   return new Map(
     [...Map.groupBy(routes.filter(isIngressRoute), objectKey)].map(
       ([key, ingressRoutes]): [string, IngressReport] => {
         if (ingressRoutes.some(isCanary)) return [key, reportCanary(ingressRoutes, servedCanaries.has(key))];
-        const reports = ingressRoutes.filter(({ ingress }) => ingress.isAlias !== true).map(check);
+        const reports = ingressRoutes.filter(({ ingress }) => ingress.isAlias !== true).map(reportRoute);
         const problems = new Map(
           reports.flatMap((item) => item.problems).map((item) => [item.message, item]),
         );
@@ -116,14 +118,14 @@ function lacksCertificate(
   return ![...(ingresses?.secrets.values() ?? [])].flat().some((name) => matchesIngressHost(name, host));
 }
 
-function noCertificate({ hostnames }: IngressRoute): Problem {
+function describeMissingCertificate({ hostnames }: IngressRoute): Problem {
   const message =
     `HTTPS fails for ${hostnames.join()}, because tls has no secretName and the Gateway has no default certificate. ` +
     'Name a Secret, or set the chart value ingress.defaultCertificate or the certificateRefs of the listener.';
   return { reason: 'NoDefaultCertificate', message };
 }
 
-function noListener({ namespace, hostnames, parentRefs, ingress }: HttpRoute): Problem {
+function describeMissingListener({ namespace, hostnames, parentRefs, ingress }: HttpRoute): Problem {
   const message =
     `Gateway ${parentRefs.map(objectKey).join()} has no ${ingress?.protocol ?? 'HTTP or HTTPS'} listener that ` +
     `admits namespace ${namespace}${hostnames.map((host) => ` and host ${host}`).join('')}.`;

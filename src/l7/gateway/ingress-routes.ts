@@ -34,12 +34,12 @@ type RuleBehaviour = Partial<
   Pick<Rule, 'backendRefs' | 'authRefs'> & Pick<HttpRouteRule, 'filters' | 'timeouts' | 'actions'>
 >;
 type Path = Omit<IngressPath, 'backend'> & { readonly backend?: IngressBackend | undefined };
-/** One entry of `spec.rules`, or the default backend for one host. */
+/** One entry of `spec.rules`, or the default backend for one host, with its position in the Ingress. */
 type HostRule = readonly [host: string | undefined, paths: readonly Path[], place: IngressOrigin];
 type Headers = HttpRouteMatch['headers'];
 
 /** Unchanged routes must keep their identity, because quotas and translations are cached by it. */
-const translateOnce = memoizeWith(
+const translateCached = memoizeWith(
   (ingress: Ingress, [gateway, context]: readonly [string, IngressContext]) =>
     new IngressTranslator(ingress, gateway, context).translate(),
   isEqualJson,
@@ -51,7 +51,7 @@ export function translateIngress(
   gateway: string,
   context: IngressContext = {},
 ): TranslatedIngress {
-  return translateOnce(ingress, [gateway, context]);
+  return translateCached(ingress, [gateway, context]);
 }
 
 /** An Ingress's `*.example.org` matches one label, unlike that of a route. */
@@ -59,8 +59,11 @@ export function matchesIngressHost(pattern: string, host: string): boolean {
   return pattern === host || pattern === host.replace(/^[^.]+/, '*');
 }
 
-/** Limits a wildcard to one label. Wildcards of the same depth share the condition. */
-export function hostConditions(host: string | undefined): Headers {
+/**
+ * Returns a condition on the Host header that limits a wildcard host to one label, as in an Ingress. Other hosts need
+ * none. Wildcards of the same depth share the condition.
+ */
+export function wildcardHostConditions(host: string | undefined): Headers {
   if (host?.startsWith('*.') !== true) return [];
   const value = `[^.:]+(?:\\.[^.:]+){${host.split('.').length - 1}}\\.?(?::[0-9]*)?`;
   return [{ type: 'RegularExpression', name: 'Host', value }];
@@ -81,12 +84,13 @@ class IngressTranslator {
   readonly #isClosed: boolean;
   /** The names of the settings that turn clients away, for messages. With any of them, its paths are protected. */
   readonly #protections: readonly string[];
-  /** By message. */
+  /** The problems by their message, so that each is reported once. */
   readonly #problems = new Map<string, Problem>();
   readonly #annotationProblems = new Set<Problem>();
 
   constructor(ingress: Ingress, gateway: string, context: IngressContext) {
     const { settings, failureCauses, warnings } = readAnnotations(ingress.annotations, context);
+    // `mistakes` says, in whole sentences, what is invalid in the spec of the Ingress.
     const causes = [...(ingress.mistakes ?? []), ...failureCauses];
     if ((settings.basicAuth?.namespace ?? ingress.namespace) !== ingress.namespace)
       causes.push(`The annotation ${nginxPrefix}auth-secret must name a Secret of this namespace.`);
@@ -113,18 +117,20 @@ class IngressTranslator {
   translate(): TranslatedIngress {
     const { rules, defaultBackend: backend, tls } = this.#ingress;
     // As in ingress-nginx, a default backend beside rules is only for their hosts.
-    const hostsOf = (some: readonly IngressRule[]) => [...new Set(some.map(({ host }) => host))];
-    const redirected = rules.filter(({ paths }) => paths.length === 0 && this.#settings.redirect);
-    const hosts = backend && rules.length === 0 ? [undefined] : hostsOf(backend ? rules : redirected);
+    const hostsOf = (selectedRules: readonly IngressRule[]) => [
+      ...new Set(selectedRules.map(({ host }) => host)),
+    ];
+    const redirectRules = rules.filter(({ paths }) => paths.length === 0 && this.#settings.redirect);
+    const hosts = backend && rules.length === 0 ? [undefined] : hostsOf(backend ? rules : redirectRules);
     const fallback = [{ path: '/', pathType: 'Default', backend }];
-    const parts: readonly HostRule[] = [
+    const hostRules: readonly HostRule[] = [
       ...rules.map(({ host, paths }, rule): HostRule => [host, paths, { rule }]),
       ...hosts.map((host): HostRule => [host, fallback, { rule: rules.length, isFallback: true }]),
     ];
     const { canary, isCanary } = this.#settings;
     if (canary)
-      return this.#result(this.#isClosed ? [] : parts.map((part) => this.#canaryRoute(part, canary)));
-    const routes = parts.flatMap((part) => this.#routesOf(...part));
+      return this.#result(this.#isClosed ? [] : hostRules.map((part) => this.#canaryRoute(part, canary)));
+    const routes = hostRules.flatMap((part) => this.#routesOf(...part));
     if (this.#settings.redirect && !backend) this.#reportPartialRedirects();
     for (const { secretName } of tls)
       if (secretName !== undefined && !routes.some(({ ingress }) => ingress.secretName === secretName))
@@ -140,12 +146,12 @@ class IngressTranslator {
   }
 
   #canaryRoute(
-    [host, written, position]: HostRule,
+    [host, ingressPaths, position]: HostRule,
     canary: NonNullable<IngressSettings['canary']>,
   ): IngressRoute {
     // A canary that gets no requests usually has no pods. Weight 0 keeps that from being reported as a problem.
     const weight = Number(canary.weight > 0 || canary.tests.length > 0);
-    const paths = written.flatMap(({ backend, ...path }) =>
+    const paths = ingressPaths.flatMap(({ backend, ...path }) =>
       backend ? [{ ...path, backend: { ...this.#refTo(backend), weight } }] : [],
     );
     return this.#route(host, [], {
@@ -161,9 +167,9 @@ class IngressTranslator {
   }
 
   #reportPartialRedirects(): void {
-    const takesAll = ({ path, pathType }: Path) =>
+    const matchesAllPaths = ({ path, pathType }: Path) =>
       pathType !== 'Exact' && /^\/\??(?:\(?\.\*\)?)?$/.test(path);
-    if (this.#ingress.rules.every(({ paths }) => paths.length === 0 || paths.some(takesAll))) return;
+    if (this.#ingress.rules.every(({ paths }) => paths.length === 0 || paths.some(matchesAllPaths))) return;
     const { reason, message } = nginxDifference(
       'It redirects only its own paths. ingress-nginx would add the path / unless another Ingress has it.',
     );
@@ -184,11 +190,11 @@ class IngressTranslator {
       hostClosure,
       aliases,
     };
-    const headers = hostConditions(host);
+    const headers = wildcardHostConditions(host);
     const pathRules = paths.map((path) => this.#ruleOf(path, headers));
     if (this.#settings.isPassthrough === true && !this.#isClosed)
       return this.#passThrough(host, paths, pathRules, position);
-    const served = [...pathRules, ...this.#appRoot(headers)];
+    const served = [...pathRules, ...this.#appRootRules(headers)];
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && tls === undefined)) {
       const lacksRedirect = redirectsToHttps === 'WithTls' && !paths.every(isAcmeChallenge);
       return [this.#route(host, served, { ...origin, lacksRedirect })];
@@ -247,7 +253,7 @@ class IngressTranslator {
     );
   }
 
-  #appRoot(headers: Headers): readonly Rule[] {
+  #appRootRules(headers: Headers): readonly Rule[] {
     const { appRoot } = this.#settings;
     if (appRoot === undefined || this.#isClosed) return [];
     const behaviour = this.#applyTarget('app-root', '/', translateRedirect(appRoot, 302));
@@ -370,6 +376,7 @@ class IngressTranslator {
     const { auth } = this.#settings;
     if (auth === undefined) return [];
     const { namespace = this.#ingress.namespace, name } = auth.server;
+    // `loginServices` lists the `auth-url` Services that the IngressClass shares with all namespaces.
     const isShared = this.#context.loginServices?.includes(`${namespace}/${name}`) === true;
     return [{ ...auth.server, group: '', kind: 'Service', namespace, weight: 1, isShared }];
   }
@@ -417,10 +424,10 @@ function makeRule(
   matches: readonly HttpRouteMatch[],
   { backendRefs = [], authRefs = [], ...rest }: RuleBehaviour,
 ): Rule {
-  const shares = backendRefs.map(({ weight }) => ({ weight, filters: [] }));
+  const weightedRefs = backendRefs.map(({ weight }) => ({ weight, filters: [] }));
   return {
     kind: 'supported',
-    rule: { matches, filters: [], actions: {}, ...rest, backendRefs: shares },
+    rule: { matches, filters: [], actions: {}, ...rest, backendRefs: weightedRefs },
     backendRefs,
     authRefs,
   };

@@ -35,13 +35,14 @@ export interface IngressSettings {
   isSticky?: boolean;
   isGrpc: boolean;
   needsTls: boolean;
-  /** Whether TLS to its servers needs a BackendTLSPolicy, whatever its class allows. */
+  /** Whether TLS to its servers needs a BackendTLSPolicy, even if its class allows TLS without verification. */
   verifiesServers: boolean;
   isCanary: boolean;
-  /** Set if it is a canary, and its class serves them. */
+  /** Set if the Ingress is a canary, and its class permits canaries. */
   canary?: Omit<Canary, 'ingress'>;
   // Set if an annotation that we cannot apply may protect paths of the whole host. Requests for those paths then fail.
   hostClosure?: IngressOrigin['hostClosure'];
+  // The names in the annotation `server-alias`.
   aliases?: readonly string[];
   readonly filters: HttpRouteFilter[];
   readonly responseHeaders: ResponseHeader[];
@@ -96,7 +97,7 @@ export function readCount(value: string | undefined): number | undefined {
   return /^\+?\d{1,15}$/.test(value ?? '') ? Number(value) : undefined;
 }
 
-export const cidrListRule = 'must list up to 1000 networks, such as 192.0.2.0/24';
+export const cidrListRequirement = 'must list up to 1000 networks, such as 192.0.2.0/24';
 
 /** Returns undefined if the list is malformed. As in nginx, a network may have host bits. */
 export function readCidrs(value: string): readonly Cidr[] | undefined {

@@ -23,7 +23,7 @@ export interface Snippet {
 }
 
 /** These tune buffers, timeouts, compression and logs, or edit the text of a response. */
-const harmless = new RegExp(
+const harmlessDirective = new RegExp(
   `^(?:${[
     '(?:proxy|grpc)_(?:buffer_size|(?:connect|read|send)_timeout|socket_keepalive)',
     'proxy_(?:buffers|(?:request_)?buffering|busy_buffers_size|max_temp_file_size|http_version|cache_bypass|no_cache)',
@@ -33,7 +33,10 @@ const harmless = new RegExp(
   ].join('|')})$`,
 );
 
-/** The values of `proxy_set_header` that say what every server gets anyway. */
+/**
+ * The values of `proxy_set_header` that change nothing, because the L7 switch sends the same value anyway. By header
+ * name.
+ */
 const usualHeaderValues: Readonly<Record<string, RegExp>> = {
   'x-real-ip': /^\$remote_addr$/,
   'x-forwarded-for': /^\$(?:remote_addr|proxy_add_x_forwarded_for)$/,
@@ -77,10 +80,10 @@ export function readSnippet(text: string, receiver: 'Server' | 'Login'): Snippet
     const isUsualValue =
       name === 'proxy_set_header' && words.length === 2 && usualValues.get(header.toLowerCase())?.test(value);
     if (isUsualValue === true) snippet.passedHeaders.push(header.toLowerCase());
-    if (block === undefined && harmless.test(name)) snippet.ignored.add(name);
+    if (block === undefined && harmlessDirective.test(name)) snippet.ignored.add(name);
     else if (
       block !== undefined ||
-      !(isUsualValue || (receiver === 'Server' && takeHeaders(directive, snippet)))
+      !(isUsualValue || (receiver === 'Server' && collectHeaders(directive, snippet)))
     )
       return `has "${`${name} ${header}`.trim().slice(0, 60)}", which the L7 switch cannot follow, and which may protect something`;
   }
@@ -92,12 +95,12 @@ export function findProtectedPrefixes(text: string): readonly string[] {
   const restrictingDirective =
     /^(?:deny|return|rewrite|internal|include|limit_except|auth_\w+|ssl_verify_client|secure_link|\w+_by_lua\w*)$/;
   const starts = parseDirectives(text)?.flatMap(({ name, words, block = [] }) => {
-    const all = [name, ...words, ...block];
+    const allWords = [name, ...words, ...block];
     // A permanent redirect moves a site, while a temporary one may lead to a login.
-    const isInert = (index: number): boolean =>
-      /^(?:off|301|308)$/.test(all[index + 1] ?? '') ||
-      (all[index] === 'rewrite' && all[index + 3] === 'permanent');
-    if (!all.some((word, index) => restrictingDirective.test(word) && !isInert(index))) return [];
+    const isHarmlessAt = (index: number): boolean =>
+      /^(?:off|301|308)$/.test(allWords[index + 1] ?? '') ||
+      (allWords[index] === 'rewrite' && allWords[index + 3] === 'permanent');
+    if (!allWords.some((word, index) => restrictingDirective.test(word) && !isHarmlessAt(index))) return [];
     const path = name === 'location' ? (words.at(-1) ?? '') : '';
     if (words[0] === '~') return path.startsWith('^') ? startOfPattern(path.slice(1)) : '/';
     if (words[0] === '~*') return path.startsWith('^') ? listCases(startOfPattern(path.slice(1))) : '/';
@@ -126,7 +129,7 @@ export function isChangeableHeader(name: string): boolean {
 /**
  * Adds the headers of a directive to the snippet. Returns false unless the directive only gives headers fixed values.
  */
-function takeHeaders({ name: directive, words }: Directive, snippet: Snippet): boolean {
+function collectHeaders({ name: directive, words }: Directive, snippet: Snippet): boolean {
   const isFixed = ({ name, value }: Omit<ResponseHeader, 'action'>): boolean =>
     isChangeableHeader(name) &&
     !/^(?:-.*|host|connection|upgrade)$/i.test(name) &&
@@ -171,7 +174,7 @@ function parseDirectives(text: string): readonly Directive[] | undefined {
   const tokens = text.match(token) ?? [];
   const directives: Directive[] = [];
   let [pending, depth]: [string[], number] = [[], 0];
-  for (const lexeme of tokens.filter((each) => !/^[\s#]/.test(each))) {
+  for (const lexeme of tokens.filter((text) => !/^[\s#]/.test(text))) {
     const word = (/^["']/.test(lexeme) ? lexeme.slice(1, -1) : lexeme).replaceAll(/\\(["'\\])/g, '$1');
     if (depth > 0) directives.at(-1)?.block?.push(word);
     else if (lexeme === '}') return undefined;

@@ -19,7 +19,7 @@ export interface RewriteOrRedirect extends Pick<IngressActions, 'pattern' | 'rew
 
 export type RedirectStatus = HttpFilterSettings<'RequestRedirect'>['statusCode'];
 
-export const templateRule =
+export const templateRequirement =
   'must have no spaces or quotes, and no variables but $1 to $9, $scheme, $host, $http_host, $request_uri and $uri';
 
 const plainPath = /^(?:[-\w/.~!&'()*+,;=:@]|%[0-9a-fA-F]{2}){0,1024}$/;
@@ -28,26 +28,30 @@ export function isUrl(template: string): boolean {
   return /^(?:https?|\$scheme):\/\/./i.test(template);
 }
 
-/** If `rewrite-target` is not supported, returns the reason as text that continues "The annotation NAME …". */
+/**
+ * If `rewrite-target` is not supported, returns the reason as text that continues "The annotation NAME …".
+ * @param written the path of the Ingress as the user wrote it; it is protected if the Ingress restricts its clients,
+ * for example by a login
+ */
 export function translateRewrite(target: string, written: WrittenPath): RewriteOrRedirect | string {
   const { path, match, isProtected } = written;
   if (target === path) return {};
   if (isUrl(target))
-    return withGroups(target, path, {
+    return withCaptureGroups(target, path, {
       redirect: { status: 302, location: target.replace(/\?$/, ''), keepsQuery: !target.endsWith('?') },
     });
-  const change = (to: HttpPathChange): RewriteOrRedirect => ({
+  const rewriteFilter = (to: HttpPathChange): RewriteOrRedirect => ({
     filter: { type: 'URLRewrite', urlRewrite: { path: to } },
   });
-  if (plainPath.test(target)) return change({ type: 'ReplaceFullPath', replaceFullPath: target });
+  if (plainPath.test(target)) return rewriteFilter({ type: 'ReplaceFullPath', replaceFullPath: target });
   const [, start = '$', group] = /^(.*\/)\$(\d)$/.exec(target) ?? [];
   const { restGroup, ending } = splitPattern(path) ?? {};
   // A protected path gets all that nginx would give it, so `/app/?(.*)` also gets `/apple`. Replacing a prefix of whole
   // segments cannot rewrite that.
   const isBySegments = match?.path.type === 'PathPrefix' && !(isProtected && ending === '/?(.*)');
   if (isBySegments && Number(group) === restGroup && plainPath.test(start))
-    return change({ type: 'ReplacePrefixMatch', replacePrefixMatch: start });
-  return target.includes('#') ? 'must have no "#"' : withGroups(target, path, { rewrite: target });
+    return rewriteFilter({ type: 'ReplacePrefixMatch', replacePrefixMatch: start });
+  return target.includes('#') ? 'must have no "#"' : withCaptureGroups(target, path, { rewrite: target });
 }
 
 /** @param location a URL or a path */
@@ -56,25 +60,27 @@ export function translateRedirect(
   statusCode: RedirectStatus,
   path = '/',
 ): RewriteOrRedirect | string {
-  const to = (settings: Omit<HttpFilterSettings<'RequestRedirect'>, 'statusCode'>): RewriteOrRedirect => ({
+  const redirectFilter = (
+    settings: Omit<HttpFilterSettings<'RequestRedirect'>, 'statusCode'>,
+  ): RewriteOrRedirect => ({
     filter: { type: 'RequestRedirect', requestRedirect: { ...settings, statusCode } },
   });
-  const whole = (replaceFullPath: string) => ({
+  const replaceWholePath = (replaceFullPath: string) => ({
     path: { type: 'ReplaceFullPath', replaceFullPath } as const,
   });
-  if (!isUrl(location) && plainPath.test(location)) return to(whole(location));
+  if (!isUrl(location) && plainPath.test(location)) return redirectFilter(replaceWholePath(location));
   const base = location.replace(/\/?\$request_uri$/, '');
   const url = /[$?#]/.test(base) ? null : URL.parse(base);
-  const fits = base === location ? plainPath.test(url?.pathname ?? '') : url?.pathname === '/';
-  if (url !== null && fits && /^[-a-z0-9.]{1,253}$/.test(url.hostname))
-    return to({
+  const isPathSupported = base === location ? plainPath.test(url?.pathname ?? '') : url?.pathname === '/';
+  if (url !== null && isPathSupported && /^[-a-z0-9.]{1,253}$/.test(url.hostname))
+    return redirectFilter({
       scheme: url.protocol === 'https:' ? 'https' : 'http',
       hostname: url.hostname,
       ...(url.port !== '' && { port: Number(url.port) }),
-      ...(base === location && whole(url.pathname)),
+      ...(base === location && replaceWholePath(url.pathname)),
     });
   const absolute = isUrl(location) ? location : `$scheme://$http_host${location.replace(/^\/?/, '/')}`;
-  return withGroups(absolute, path, {
+  return withCaptureGroups(absolute, path, {
     redirect: { status: statusCode, location: absolute, keepsQuery: false },
   });
 }
@@ -83,9 +89,13 @@ export function translateRedirect(
  * Adds the path as a regular expression if the template uses its capture groups. Returns an error text if either is not
  * supported.
  */
-function withGroups(template: string, path: string, target: RewriteOrRedirect): RewriteOrRedirect | string {
+function withCaptureGroups(
+  template: string,
+  path: string,
+  target: RewriteOrRedirect,
+): RewriteOrRedirect | string {
   const parts = parseTemplate(template);
-  if (parts === undefined) return templateRule;
+  if (parts === undefined) return templateRequirement;
   if (!parts.some((part) => 'group' in part)) return target;
   const pattern = toPattern(path);
   const problem = findCaptureProblem(pattern);

@@ -10,14 +10,14 @@ import { compareAge } from './compare-age.ts';
 /**
  * Returns a Gateway that also has the listeners of the ListenerSets that it allows, after its own and oldest first. The
  * result is memoized, so the same inputs return the identical object.
- * @param all the ListenerSets that name the Gateway
+ * @param listenerSets the ListenerSets that name the Gateway
  */
 export function withListenerSets(
   gateway: GatewayRecord,
-  all: readonly ListenerSetRecord[],
+  listenerSets: readonly ListenerSetRecord[],
   labelsOf: LabelsOf,
 ): GatewayRecord {
-  const sets = all
+  const sets = listenerSets
     .filter(({ namespace }) =>
       admitsNamespace(gateway.allowedListeners, namespace, gateway.namespace, labelsOf),
     )

@@ -41,7 +41,7 @@ export type ListenerProblem = Problem<
 >;
 
 /** Ends the messages about a missing L7 switch. */
-export const enableSwitch = 'Set the chart value switch.enabled=true.';
+export const enableSwitchAdvice = 'Set the chart value switch.enabled=true.';
 
 /** Whether a listener is served by L7 switches. */
 export function needsSwitch({ protocol }: Pick<GatewayListener, 'protocol'>): boolean {
@@ -55,7 +55,8 @@ type Pools = Parameters<typeof listNodeAddresses>[0];
 
 /**
  * Returns the value of the annotation `forwarding` with which a Gateway keeps its client addresses: NAT if it has or
- * will get the address of a node, and otherwise DR. The other method is rejected for it, and SNAT then stays in force.
+ * will get the address of a node, and otherwise DR. The other of the two methods is rejected for that Gateway, which
+ * then keeps using SNAT.
  */
 export function clientPreservingMethod({ status }: AddressedGateway, pools: Pools = []): 'NAT' | 'DR' {
   const all = [...pools];
@@ -67,7 +68,10 @@ export function clientPreservingMethod({ status }: AddressedGateway, pools: Pool
   return hasNodeAddress || willGetNodeAddress ? 'NAT' : 'DR';
 }
 
-/** Whether the L7 switches of a cluster see the clients of a Gateway, instead of the directors. */
+/**
+ * Whether the L7 switches of a cluster see the addresses of a Gateway's clients, instead of those of the directors.
+ * @param method the result of `clientPreservingMethod`; TUN counts as DR
+ */
 export function keepsClientAddresses(
   { annotations }: Pick<AddressedGateway, 'annotations'>,
   method: string,
@@ -88,7 +92,10 @@ export function findSnatRemedy(
     : `give the Gateway the annotation ${apiGroup}/forwarding: ${method} (for the chart's Gateway, in ingress.gatewayAnnotations)`;
 }
 
-/** Names a listener's virtual port, which HTTPS and TLS can share. A listener's own name may be invalid for a port. */
+/**
+ * Names the port of the VirtualService that serves a listener. HTTPS and TLS listeners can share it. A listener's own
+ * name may be invalid for a port.
+ */
 export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' | 'port'>): string {
   return `${protocol === 'HTTPS' ? 'tls' : protocol.toLowerCase()}-${port}`;
 }
@@ -99,31 +106,35 @@ export function validateListeners(
   rules: ListenerRules,
 ): readonly ValidatedListener[] {
   const { listeners, quotas = defaultQuotas } = gateway;
+  // A listener has an `origin` if it comes from a ListenerSet.
   const ownListeners = listeners.filter(({ origin }) => origin === undefined);
   const listenersByPort = Map.groupBy(ownListeners, socketOf);
-  const added =
+  const listenerSetAdmission =
     ownListeners.length < listeners.length ? new AddedListeners(ownListeners, rules, quotas) : undefined;
   return listeners.map((listener) => {
     const { allowedKinds } = listener;
-    const served = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
+    const servedKinds = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
     const isSupported = ({ group, kind }: RouteKind) =>
-      served.some((servedKind) => servedKind.group === group && servedKind.kind === kind);
-    const kinds = allowedKinds.length === 0 ? served : allowedKinds;
+      servedKinds.some((servedKind) => servedKind.group === group && servedKind.kind === kind);
+    const kinds = allowedKinds.length === 0 ? servedKinds : allowedKinds;
     return {
       listener,
       supportedKinds: kinds.filter(isSupported),
-      hasInvalidKinds: served.length > 0 && !kinds.every(isSupported),
+      hasInvalidKinds: servedKinds.length > 0 && !kinds.every(isSupported),
       problem:
         problemOfProtocol(listener, rules) ??
         (listener.origin
-          ? added?.admit(listener)
+          ? listenerSetAdmission?.admit(listener)
           : problemOfPort(listener, listenersByPort.get(socketOf(listener)) ?? [], rules)) ??
         problemOfProtection(listener, gateway),
     };
   });
 }
 
-/** Whether `routability` leaves a Gateway no address that any client may reach. It then serves nobody. */
+/**
+ * Whether a Gateway has no address left, because its spec asks only for addresses whose `routability` is restricted,
+ * which we cannot provide. It then serves nobody.
+ */
 export function lacksPublicAddress({
   addresses,
   restrictedRoutability,
@@ -176,7 +187,7 @@ function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): Lis
   const served = Object.keys(servedProtocols).filter(
     (name) => rules.hasSwitches || !needsSwitch({ protocol: name }),
   );
-  const why = !needsSwitch(listener) ? '.' : `, which needs the L7 switch. ${enableSwitch}`;
+  const why = !needsSwitch(listener) ? '.' : `, which needs the L7 switch. ${enableSwitchAdvice}`;
   return {
     reason: 'UnsupportedProtocol',
     message: `lvs-operator serves listeners of protocol ${served.join(' and ')}, and not ${protocol}${why}`,
@@ -194,7 +205,7 @@ function problemOfPort(
 ): ListenerProblem | undefined {
   if (portListeners.every((other) => routeKindsOf(other, rules).length === 0)) return undefined;
   const others = portListeners.filter((other) => other !== listener);
-  const incompatible = others.filter((other) => !canShare(listener, other));
+  const incompatible = others.filter((other) => !canSharePort(listener, other));
   if (incompatible.length > 0) {
     const names = incompatible.map(({ name }) => name).join(', ');
     const message = `Port ${listener.port} is also the port of listener ${names}, and only one can have it.`;
@@ -211,14 +222,14 @@ function problemOfPort(
 class AddedListeners {
   /** The listeners of each port, by hostname. */
   readonly #ports = new Map<string, Map<string | undefined, GatewayListener>>();
-  readonly #namespaces = new Map<string, { listeners: number; ports: number }>();
+  readonly #usageByNamespace = new Map<string, { listeners: number; ports: number }>();
   readonly #quotas: Quotas;
   #count = 0;
 
   constructor(gatewayListeners: readonly GatewayListener[], rules: ListenerRules, quotas: Quotas) {
     this.#quotas = quotas;
     for (const listener of gatewayListeners)
-      if (routeKindsOf(listener, rules).length > 0) this.#take(listener);
+      if (routeKindsOf(listener, rules).length > 0) this.#register(listener);
   }
 
   admit(listener: GatewayListener): ListenerProblem | undefined {
@@ -226,7 +237,7 @@ class AddedListeners {
     const [first] = portListeners?.values() ?? [];
     // The other listener may belong to another tenant, so it is not named.
     const earlier = 'A listener of the Gateway or of an older ListenerSet has';
-    if (first !== undefined && !canShare(listener, first))
+    if (first !== undefined && !canSharePort(listener, first))
       return {
         reason: 'ProtocolConflict',
         message: `${earlier} port ${listener.port} for ${first.protocol}.`,
@@ -234,7 +245,7 @@ class AddedListeners {
     if (portListeners?.has(listener.hostname) === true)
       return { reason: 'HostnameConflict', message: `${earlier} the same port and host name.` };
     const namespace = listener.origin?.set.namespace ?? '';
-    const used = this.#namespaces.get(namespace) ?? { listeners: 0, ports: 0 };
+    const used = this.#usageByNamespace.get(namespace) ?? { listeners: 0, ports: 0 };
     const { namespace: namespaceQuota, gateway: gatewayQuota } = this.#quotas;
     const isPortQuotaUsed = used.ports >= namespaceQuota.addedPorts || this.#ports.size >= gatewayQuota.ports;
     const isFull = used.listeners >= namespaceQuota.addedListeners || this.#count >= gatewayQuota.listeners;
@@ -244,15 +255,15 @@ class AddedListeners {
         `${namespaceQuota.addedPorts} ports to a Gateway, up to ${gatewayQuota.listeners} and ${gatewayQuota.ports} in all.`;
       return { reason: 'TooManyListeners', message };
     }
-    this.#namespaces.set(namespace, {
+    this.#usageByNamespace.set(namespace, {
       listeners: used.listeners + 1,
       ports: used.ports + (portListeners ? 0 : 1),
     });
-    this.#take(listener);
+    this.#register(listener);
     return undefined;
   }
 
-  #take(listener: GatewayListener): void {
+  #register(listener: GatewayListener): void {
     const portListeners =
       this.#ports.get(socketOf(listener)) ?? new Map<string | undefined, GatewayListener>();
     this.#ports.set(socketOf(listener), portListeners.set(listener.hostname, listener));
@@ -260,7 +271,7 @@ class AddedListeners {
   }
 }
 
-function canShare(a: GatewayListener, b: GatewayListener): boolean {
+function canSharePort(a: GatewayListener, b: GatewayListener): boolean {
   return needsSwitch(a) && needsSwitch(b) && (a.protocol === 'HTTP') === (b.protocol === 'HTTP');
 }
 

@@ -19,7 +19,7 @@ export interface ClusterNetworkContext {
  * A sender of the PROXY protocol can claim any client address, so only proxies may be listed.
  * @returns why the list is rejected, as text that continues "requests.proxyProtocolFrom …", or undefined if it is valid
  */
-export function rejectProxySenders(
+export function findProxySenderProblem(
   senders: readonly Cidr[],
   { snatRemedy, nodeAddresses, podCidrs }: ClusterNetworkContext,
 ): string | undefined {

@@ -1,12 +1,12 @@
 /** The part of `gateway` that pure code may import: certificates, host names, paths, schedulers and targets. */
 export { isForListener } from './certificate-warnings.ts';
-export { matchingHostPatterns, sharedHostnames } from './hostnames.ts';
+export { matchingHostPatterns, intersectHostnames } from './hostnames.ts';
 export { countSegments, normalizePath, prefixOf } from './paths.ts';
 export { findConflictWinner } from './tls-targets.ts';
 export {
   hasIneffectiveWeights,
   ineffectiveWeightsMessage,
-  isConnectionField,
+  isConnectionPolicyField,
   selectsByHash,
   requestFields,
   requestSchedulers,

@@ -35,8 +35,8 @@ export const requestFields = [
   'requests',
 ] as const satisfies readonly (keyof PolicyFields)[];
 
-/** Whether a field applies only to connections to the L7 switches, and not to requests. */
-export function isConnectionField(field: string): boolean {
+/** Whether a field of a BalancingPolicy applies only to connections to the L7 switches, and not to requests. */
+export function isConnectionPolicyField(field: string): boolean {
   return !requestFields.some((name) => name === field);
 }
 
@@ -44,12 +44,15 @@ export function isConnectionField(field: string): boolean {
  * The policy fields that count healthy servers. For an HTTP listener, the director's servers are the L7 switches, so a
  * director would count those instead of the pods.
  */
-export const countingFields = [
+export const serverCountingFields = [
   'quorum',
   'panicThresholdPercent',
 ] as const satisfies readonly (keyof PolicyFields)[];
 
-/** Whether a hash selects the server. A weight change would then move clients, and different ones on each L7 switch. */
+/**
+ * Whether a hash selects the server, as with `hashOn` or a scheduler that turns weights into hash buckets. A weight
+ * change would then move clients, and different ones on each L7 switch.
+ */
 export function selectsByHash({ scheduler = 'wrr', requests }: PolicyFields): boolean {
   return requests?.hashOn !== undefined || schedulerTraits(scheduler)?.weight === 'Buckets';
 }
@@ -65,11 +68,11 @@ export const ineffectiveWeightsMessage =
 /** Returns one message for each part of a policy that L7 switches do not apply. */
 export function listUnappliedSettings(fields: PolicyFields): readonly string[] {
   const connectionFields = Object.entries(fields).flatMap(([field, value]) =>
-    value !== undefined && isConnectionField(field) ? [field] : [],
+    value !== undefined && isConnectionPolicyField(field) ? [field] : [],
   );
   const { scheduler, healthCheck, weightPolicy } = fields;
-  const check = healthCheck && probeSpecOf(healthCheck);
-  const needsSecrets = check?.ok === true && tlsReferences(check.spec?.tls) !== undefined;
+  const probeSpecResult = healthCheck && probeSpecOf(healthCheck);
+  const needsSecrets = probeSpecResult?.ok === true && tlsReferences(probeSpecResult.spec?.tls) !== undefined;
   return [
     ...(connectionFields.length === 0
       ? []

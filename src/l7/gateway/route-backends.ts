@@ -26,19 +26,22 @@ interface Section {
 export const plainSectionCost = 100;
 const costWithoutServers = 25;
 
-/** The keys of the sections must mirror how `weighBackends` of the L7 switch tells backends apart. */
+/**
+ * Measures the backend sections of a route. Their keys must differ exactly where `weighBackends` of the L7 switch
+ * creates different backends.
+ */
 export const measureBackends = memoize(computeBackends);
 
 function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
   const { kind } = route;
   if (kind === 'TLSRoute' || route.ingress?.passthrough)
-    return withRanges(route, {
+    return withClientRanges(route, {
       sections: route.backendRefs.map((ref) => sectionOf('TLSRoute', ref, [])),
       bytes: 0,
     });
   const supported = route.rules.filter((record) => record.kind === 'supported');
   const rules = supported.map(({ rule, backendRefs }) => measureRule(kind, rule, backendRefs));
-  const ruleBackends = withRanges(route, {
+  const ruleBackends = withClientRanges(route, {
     sections: rules.flatMap(({ sections }) => sections),
     bytes: rules.reduce((sum, { bytes }) => sum + bytes, 0),
   });
@@ -49,41 +52,41 @@ function computeBackends(route: HttpRoute | TlsRoute): RouteBackends {
   };
 }
 
-function withRanges(route: HttpRoute | TlsRoute, plain: RouteBackends): RouteBackends {
+function withClientRanges(route: HttpRoute | TlsRoute, backends: RouteBackends): RouteBackends {
   const denied = route.kind === 'TLSRoute' ? undefined : route.ingress?.deniedRanges;
-  return withCidrList(denied, withCidrList(route.sourceRanges?.cidrs, plain));
+  return withCidrList(denied, withCidrList(route.sourceRanges?.cidrs, backends));
 }
 
 /** Adds the cost of a list of allowed or denied client networks. Each section has its own copy of the list. */
-function withCidrList(cidrs: readonly Cidr[] | undefined, plain: RouteBackends): RouteBackends {
-  if (cidrs === undefined) return plain;
+function withCidrList(cidrs: readonly Cidr[] | undefined, backends: RouteBackends): RouteBackends {
+  if (cidrs === undefined) return backends;
   const text = cidrs.map(formatCidr).join();
-  const [ranges, extraCost] = [hash('sha256', text, 'base64'), 8 + Math.ceil(cidrs.length / 2)];
+  const [rangesHash, extraCost] = [hash('sha256', text, 'base64'), 8 + Math.ceil(cidrs.length / 2)];
   return {
-    sections: plain.sections.map((section) => ({
+    sections: backends.sections.map((section) => ({
       ...section,
-      key: `${ranges} ${section.key}`,
+      key: `${rangesHash} ${section.key}`,
       cost: section.cost + extraCost,
     })),
-    bytes: plain.bytes + plain.sections.length * text.length,
+    bytes: backends.bytes + backends.sections.length * text.length,
   };
 }
 
 function measureRule(kind: string, rule: HttpRouteRule, refs: readonly BackendRef[]): RouteBackends {
   const { filters, timeouts, retry, matches, backendRefs, actions } = rule;
   const actionsSize = measureActions(actions);
-  const lengths = new Set(matches.map((match) => countSegments(prefixOf(match))));
+  const prefixLengths = new Set(matches.map((match) => countSegments(prefixOf(match))));
   const sections: Section[] = [];
   let bytes = 0;
   for (const index of refs.length === 0 ? [0] : refs.keys()) {
     const backendFilters = backendRefs[index]?.filters ?? [];
-    const all = [...filters, ...backendFilters];
-    const text = JSON.stringify([kind, timeouts, retry, all, actions]);
-    const settings = all.length === 0 ? text : hash('sha256', text, 'base64');
+    const allFilters = [...filters, ...backendFilters];
+    const text = JSON.stringify([kind, timeouts, retry, allFilters, actions]);
+    const settingsKey = allFilters.length === 0 ? text : hash('sha256', text, 'base64');
     // A rewrite of the prefix contains the number of segments that it replaces, so each prefix length needs its own
     // section.
-    for (const length of all.some(replacesPrefix) ? lengths : [0]) {
-      const section = sectionOf(`${settings} ${length}`, refs[index], all);
+    for (const length of allFilters.some(replacesPrefix) ? prefixLengths : [0]) {
+      const section = sectionOf(`${settingsKey} ${length}`, refs[index], allFilters);
       sections.push({ ...section, cost: section.cost + actionsSize.cost });
       bytes += sizeOf(filters) + sizeOf(backendFilters) + actionsSize.bytes;
     }

@@ -15,7 +15,7 @@ export const backendsReady = {
  * The type of a route condition that we add: at all its listeners, older routes get all requests of the route. It is in
  * the status only while it is True.
  */
-export const shadowedType = 'Shadowed';
+export const shadowedConditionType = 'Shadowed';
 
 /**
  * The end of the message about a shadowed route. A status that release 0.3.0 wrote has no condition `Shadowed`, so

@@ -20,12 +20,12 @@ import {
 } from './route-size.ts';
 
 /**
- * Applies the quotas to the routes of all Gateways. A search finds the next route that does not fit, and measures the
- * routes several times. After this many searches, all routes that are not yet admitted are rejected.
+ * This file applies the quotas to the routes of all Gateways. A search finds the next route that does not fit, and
+ * measures the routes several times. After this many searches, all routes that are not yet admitted are rejected.
  */
 const maxSearches = 16;
 
-/** The listeners that the Gateway API allows a Gateway. */
+/** The number of listeners that the Gateway API allows a Gateway. */
 const maxListeners = 64;
 
 type Rejection = Problem<'LimitExceeded'>;
@@ -57,19 +57,20 @@ export interface GatewayUsage {
 interface Candidate {
   readonly route: ServedRoute;
   readonly gatewayRoutes: GatewayRoutes;
-  /** One of `turns`; a lower turn is admitted first. */
-  readonly turn: number;
+  /** A value of `admissionOrder`; a lower one is admitted first. */
+  readonly order: number;
 }
 
 /**
  * Candidates are admitted in this order, and then by age. Age alone would let an edit of an old route, or a new
- * listener for it, displace newer routes. The turn is derived from the statuses, so the controller and all L7 switches
+ * listener for it, displace newer routes. The order is derived from the statuses, so the controller and all L7 switches
  * agree on it.
+ *
  * `accepted`: the route is unchanged since it was accepted. `ofEditedGateway`: the same, but its Gateway has changed.
  * `edited`: the route has changed since, or is of an Ingress. `new`: it is in its first generation and not accepted.
  * `other`: it is in a later generation and not accepted.
  */
-const turns = { accepted: 0, ofEditedGateway: 1, edited: 2, new: 3, other: 4 } as const;
+const admissionOrder = { accepted: 0, ofEditedGateway: 1, edited: 2, new: 3, other: 4 } as const;
 
 const zeroSize: RouteSize = { entries: 0, conditions: 0, bytes: 0, steps: 0, backends: 0 };
 
@@ -110,12 +111,12 @@ export function findRoutesOverQuota(
 /** Returns the namespaces that are served beyond their quota. */
 export function findNamespacesOverQuota(
   gateways: readonly GatewayRoutes[],
-  excess: ReadonlyMap<GatewayRoutes, RoutesOverQuota>,
+  routesOverQuota: ReadonlyMap<GatewayRoutes, RoutesOverQuota>,
   quotas: Quotas,
 ): readonly string[] {
   if (allFit(gateways, quotas)) return [];
   const served = listCandidates(gateways).filter(
-    ({ gatewayRoutes, route }) => excess.get(gatewayRoutes)?.has(route) !== true,
+    ({ gatewayRoutes, route }) => routesOverQuota.get(gatewayRoutes)?.has(route) !== true,
   );
   return [...byNamespace(served)]
     .filter(
@@ -125,8 +126,8 @@ export function findNamespacesOverQuota(
 }
 
 function allFit(gateways: readonly GatewayRoutes[], quotas: Quotas): boolean {
-  const used = gateways.map((gatewayRoutes) => usageOf(gatewayRoutes, quotas));
-  return isSurelyWithinQuotas(used, used, quotas);
+  const usages = gateways.map((gatewayRoutes) => usageOf(gatewayRoutes, quotas));
+  return isSurelyWithinQuotas(usages, usages, quotas);
 }
 
 /** The limits that no single Gateway can exceed. A measurement may stop when it reaches them. */
@@ -173,10 +174,10 @@ export function isEdited({ generation, status }: Pick<ListenerSetRecord, 'genera
 
 /** Whether the status of a route shows that the Gateway has accepted its current generation. */
 export function isAlreadyAdmitted(route: ServedRoute, gateway: GatewayRoutes['gateway']): boolean {
-  return turnOf(route, gateway) <= turns.ofEditedGateway;
+  return admissionOrderOf(route, gateway) <= admissionOrder.ofEditedGateway;
 }
 
-/** TCPRoutes and UDPRoutes do not use the L7 switches. */
+/** Returns the routes of a Gateway that count for the quotas. TCPRoutes and UDPRoutes do not use the L7 switches. */
 function routesOf({ listeners }: GatewayRoutes): readonly ServedRoute[] {
   return [...new Set(listeners.flatMap(({ routes }) => routes))].filter((route) => 'hostnames' in route);
 }
@@ -189,7 +190,7 @@ function listCandidates(gateways: readonly GatewayRoutes[]): readonly Candidate[
       routesOf(gatewayRoutes).map((route) => ({
         route,
         gatewayRoutes,
-        turn: turnOf(route, gatewayRoutes.gateway),
+        order: admissionOrderOf(route, gatewayRoutes.gateway),
       })),
     )
     .toSorted((a, b) => compareAge(a.route, b.route));
@@ -200,10 +201,10 @@ function listCandidates(gateways: readonly GatewayRoutes[]): readonly Candidate[
  * route ranks like an accepted one, by its age.
  */
 function byNamespace(candidates: readonly Candidate[]): ReadonlyMap<string, readonly Candidate[]> {
-  const placeOf = ({ turn }: Candidate): number =>
-    turn === turns.edited ? turns.accepted : Math.min(turn, turns.new);
+  const orderInNamespace = ({ order }: Candidate): number =>
+    order === admissionOrder.edited ? admissionOrder.accepted : Math.min(order, admissionOrder.new);
   return Map.groupBy(
-    candidates.toSorted((a, b) => placeOf(a) - placeOf(b)),
+    candidates.toSorted((a, b) => orderInNamespace(a) - orderInNamespace(b)),
     ({ route }) => route.namespace,
   );
 }
@@ -218,16 +219,16 @@ function rejectAtGateway(
 ): ReadonlyMap<Candidate, Rejection> {
   const rejected = new Map(
     [...byNamespace(candidates)].flatMap(([namespace, group]) => [
-      ...admitInOrder(group, (some) => {
-        const size = measureCandidates(some, { quotas, namespace });
+      ...admitInOrder(group, (subset) => {
+        const size = measureCandidates(subset, { quotas, namespace });
         return checkSize({ ...size, backends: 0 }, quotas, { namespace });
       }),
     ]),
   );
   const queue = candidates
     .filter((candidate) => !rejected.has(candidate))
-    .toSorted((a, b) => a.turn - b.turn);
-  return new Map([...rejected, ...admitInOrder(queue, (some) => checkGateway(some, quotas))]);
+    .toSorted((a, b) => a.order - b.order);
+  return new Map([...rejected, ...admitInOrder(queue, (subset) => checkGateway(subset, quotas))]);
 }
 
 /**
@@ -239,39 +240,39 @@ function rejectInTotal(candidates: readonly Candidate[], quotas: Quotas): Readon
   const rejected = new Map<Candidate, Rejection>();
   for (const [namespace, group] of namespaces) {
     const options = { quotas, namespace };
-    const check = (some: readonly Candidate[]) =>
-      checkSize(measureCandidates(some, options), quotas, options);
+    const check = (subset: readonly Candidate[]) =>
+      checkSize(measureCandidates(subset, options), quotas, options);
     const overQuota = admitInOrder(group, check);
     if (overQuota.size === 0) continue;
-    const maxCopies = maxListeners * quotas.namespace.conditions;
-    const withinCopyLimit = new Set(
+    const maxConditionCopies = maxListeners * quotas.namespace.conditions;
+    const withinConditionLimit = new Set(
       group.slice(
         0,
-        countFitting(group, (some) => countCopies(some, options) <= maxCopies),
+        countFitting(group, (subset) => countConditionCopies(subset, options) <= maxConditionCopies),
       ),
     );
     for (const [candidate, rejection] of overQuota)
-      if (withinCopyLimit.has(candidate)) borrowed.add(candidate);
+      if (withinConditionLimit.has(candidate)) borrowed.add(candidate);
       else rejected.set(candidate, rejection);
   }
   const queue = candidates
     .filter((candidate) => !rejected.has(candidate))
-    .toSorted((a, b) => Number(borrowed.has(a)) - Number(borrowed.has(b)) || a.turn - b.turn);
-  const surplus = admitInOrder(queue, (some) =>
-    checkSize(measureCandidates(some, { quotas }), quotas, 'total'),
+    .toSorted((a, b) => Number(borrowed.has(a)) - Number(borrowed.has(b)) || a.order - b.order);
+  const overTotalQuota = admitInOrder(queue, (subset) =>
+    checkSize(measureCandidates(subset, { quotas }), quotas, 'total'),
   );
   // If only one namespace has routes, it can harm no other. It then keeps the routes that were accepted under higher
   // quotas.
-  const isKept = ({ turn, route }: Candidate): boolean =>
-    namespaces.size === 1 && turn < turns.new && !isIngressRoute(route);
-  return new Map([...rejected, ...surplus].filter(([candidate]) => !isKept(candidate)));
+  const isKept = ({ order, route }: Candidate): boolean =>
+    namespaces.size === 1 && order < admissionOrder.new && !isIngressRoute(route);
+  return new Map([...rejected, ...overTotalQuota].filter(([candidate]) => !isKept(candidate)));
 }
 
 /**
  * Counts the conditions of routes once for each listener, because each listener has its own copy. A namespace that
  * exceeds its quota gets no more copies than its quota would give it at one Gateway with `maxListeners`.
  */
-function countCopies(candidates: readonly Candidate[], options: MeasureOptions): number {
+function countConditionCopies(candidates: readonly Candidate[], options: MeasureOptions): number {
   return [...Map.groupBy(candidates, ({ gatewayRoutes }) => gatewayRoutes)].reduce(
     (sum, [{ listeners }, group]) => sum + listeners.length * measureCandidates(group, options).conditions,
     0,
@@ -288,22 +289,22 @@ function admitInOrder(
 ): ReadonlyMap<Candidate, Rejection> {
   const rejected = new Map<Candidate, Rejection>();
   // Usually all accepted routes fit, so the search begins after them.
-  let kept = candidates.filter(({ turn }) => turn === turns.accepted).length;
+  let fittingCount = candidates.filter(({ order }) => order === admissionOrder.accepted).length;
   for (let searches = 1; ; searches++) {
     const queue = candidates.filter((candidate) => !rejected.has(candidate));
-    kept = countFitting(queue, (some) => check(some) === undefined, kept);
-    const first = queue[kept];
-    const rejection = first && check(queue.slice(0, kept + 1));
+    fittingCount = countFitting(queue, (subset) => check(subset) === undefined, fittingCount);
+    const first = queue[fittingCount];
+    const rejection = first && check(queue.slice(0, fittingCount + 1));
     if (rejection === undefined) return rejected;
-    for (const candidate of queue.slice(kept))
+    for (const candidate of queue.slice(fittingCount))
       if (candidate.route.namespace === first?.route.namespace) rejected.set(candidate, rejection);
       else if (searches === maxSearches) rejected.set(candidate, tooManyWaiting);
   }
 }
 
-function turnOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
+function admissionOrderOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
   // The status of an Ingress does not tell which version was accepted.
-  if (isIngressRoute(route)) return turns.edited;
+  if (isIngressRoute(route)) return admissionOrder.edited;
   const { namespace: routeNamespace, generation, parents } = route;
   const ownStatuses = parents.flatMap(
     ({ controllerName, conditions, parentRef: { kind, namespace = routeNamespace, name } }) => {
@@ -323,11 +324,11 @@ function turnOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
       ({ type, status, reason }) =>
         type === 'Accepted' && (status === 'True' || reason === 'UnsupportedValue'),
     );
-  if (accepted === undefined) return generation > 1 ? turns.other : turns.new;
-  if (accepted.observedGeneration !== generation) return turns.edited;
+  if (accepted === undefined) return generation > 1 ? admissionOrder.other : admissionOrder.new;
+  if (accepted.observedGeneration !== generation) return admissionOrder.edited;
   return isEdited(gateway) || ownStatuses.some(({ parent }) => isEdited(parent))
-    ? turns.ofEditedGateway
-    : turns.accepted;
+    ? admissionOrder.ofEditedGateway
+    : admissionOrder.accepted;
 }
 
 /**
@@ -337,7 +338,7 @@ function turnOf(route: ServedRoute, gateway: GatewayRoutes['gateway']): number {
  * @returns undefined if they fit
  */
 function checkGateway(candidates: readonly Candidate[], quotas: Quotas): Rejection | undefined {
-  const newOrEdited = candidates.filter(({ turn }) => turn > turns.ofEditedGateway);
+  const newOrEdited = candidates.filter(({ order }) => order > admissionOrder.ofEditedGateway);
   const namespaceUsages = new Map(
     newOrEdited.map(({ route }) => [route.namespace, { entries: 0, conditions: 0 }]),
   );
@@ -423,13 +424,13 @@ function countFitting(
   guess = 0,
 ): number {
   if (fits(routes)) return routes.length;
-  let kept = fits(routes.slice(0, guess)) ? guess : 0;
-  for (let upperBound = routes.length - 1; upperBound > kept;) {
-    const middle = Math.ceil((kept + upperBound) / 2);
-    if (fits(routes.slice(0, middle))) kept = middle;
+  let fittingCount = fits(routes.slice(0, guess)) ? guess : 0;
+  for (let upperBound = routes.length - 1; upperBound > fittingCount;) {
+    const middle = Math.ceil((fittingCount + upperBound) / 2);
+    if (fits(routes.slice(0, middle))) fittingCount = middle;
     else upperBound = middle - 1;
   }
-  return kept;
+  return fittingCount;
 }
 
 const tooManyWaiting: Rejection = {
@@ -438,7 +439,7 @@ const tooManyWaiting: Rejection = {
     'The routes of too many namespaces wait for room in the L7 switches. An administrator can raise the quotas.',
 };
 
-const wording: Readonly<Record<keyof RouteSize, readonly [unit: string, advice: string]>> = {
+const dimensionTexts: Readonly<Record<keyof RouteSize, readonly [unit: string, advice: string]>> = {
   entries: [
     'entries',
     'Use fewer host names and paths. A path without a host name or with a wildcard counts for each host that ' +
@@ -463,7 +464,7 @@ function checkSize(
   const limit: Partial<RouteSize> = quotas[scope];
   const dimension = findExceeded(size, limit);
   if (dimension === undefined) return undefined;
-  const [unit, advice] = wording[dimension];
+  const [unit, advice] = dimensionTexts[dimension];
   const message =
     `${subject} would need more than ${limit[dimension]} ${unit} in the L7 switches with this route. ${advice}. ` +
     `An administrator can raise the quota ${scope}.${dimension}.`;

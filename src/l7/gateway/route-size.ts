@@ -7,7 +7,10 @@ import { measureBackends, plainSectionCost } from './route-backends.ts';
 
 /** The resources that routes use in an L7 switch. */
 export interface RouteSize {
-  /** One for each hostname and path pair. A hostname inherits the paths of wildcards; see `takesAllPaths`. */
+  /**
+   * The entries of HAProxy's route map: one for each pair of hostname and path. A hostname inherits the paths of
+   * wildcards; see `takesAllPaths`.
+   */
   readonly entries: number;
   /**
    * A condition is a match that needs more than a lookup of host and path, such as a test of a header. This is the
@@ -89,7 +92,7 @@ interface Host {
    * The rank of the first route that makes the host inherit the paths of wildcard hosts, or Infinity if it inherits
    * none.
    */
-  inheritsFrom: number;
+  inheritanceRank: number;
 }
 
 /**
@@ -114,10 +117,10 @@ export function measureRoutes(
       accounting?.charge(rank, 'entries', 1);
       if (list.length > 0) {
         const text = list.map((condition) => condition.text).join('\n');
-        const before = lists.get(text);
-        const last = list.reduce((highest, condition) => Math.max(highest, condition.rank), rank);
-        lists.set(text, { rank: Math.min(last, before?.rank ?? last), length: list.length });
-        if (before === undefined) {
+        const sameList = lists.get(text);
+        const lastRank = list.reduce((highest, condition) => Math.max(highest, condition.rank), rank);
+        lists.set(text, { rank: Math.min(lastRank, sameList?.rank ?? lastRank), length: list.length });
+        if (sameList === undefined) {
           const steps = list.reduce((sum, condition) => sum + condition.steps, 0);
           size.conditions += list.length;
           size.bytes += Buffer.byteLength(text);
@@ -155,15 +158,15 @@ function measureSections(listeners: readonly { readonly routes: readonly ServedR
 function* listEntries(
   hosts: ReadonlyMap<string, Host>,
 ): Generator<{ readonly rank: number; readonly list: readonly MeasuredCondition[] }> {
-  for (const [name, { byPath: ownPaths, inheritsFrom }] of hosts) {
+  for (const [name, { byPath: ownPaths, inheritanceRank }] of hosts) {
     const hostChain =
-      inheritsFrom === Infinity
+      inheritanceRank === Infinity
         ? [ownPaths]
         : matchingHostPatterns(name).flatMap((pattern) => hosts.get(pattern)?.byPath ?? []);
     const ranks = new Map<string, number>();
     for (const byPath of hostChain)
       for (const [path, pathMatches] of byPath) {
-        const rank = byPath === ownPaths ? pathMatches.rank : Math.max(pathMatches.rank, inheritsFrom);
+        const rank = byPath === ownPaths ? pathMatches.rank : Math.max(pathMatches.rank, inheritanceRank);
         ranks.set(path, Math.min(rank, ranks.get(path) ?? rank));
       }
     for (const [path, rank] of ranks) yield { rank, list: listConditions(path, hostChain) };
@@ -193,13 +196,13 @@ function hostsOf(
     if (!('hostnames' in route)) continue;
     const matches = matchesOf(route);
     const rank = accounting?.rankOf(route) ?? 0;
-    const inheritsFrom = matches.length === 0 || takesAllPaths(route) ? Infinity : rank;
+    const inheritanceRank = matches.length === 0 || takesAllPaths(route) ? Infinity : rank;
     // Beside an HTTPRoute, a GRPCRoute also tests the content type.
     const isGrpc = hasHttp && route.kind === 'GRPCRoute';
     for (const name of commonHostnames(hostname, route.hostnames)) {
-      const host = hosts.get(name) ?? { byPath: new Map<string, PathMatches>(), inheritsFrom };
+      const host = hosts.get(name) ?? { byPath: new Map<string, PathMatches>(), inheritanceRank };
       hosts.set(name, host);
-      host.inheritsFrom = Math.min(host.inheritsFrom, inheritsFrom);
+      host.inheritanceRank = Math.min(host.inheritanceRank, inheritanceRank);
       for (const match of matches) {
         const path = keyOf(match);
         const pathMatches = host.byPath.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
@@ -215,7 +218,10 @@ function hostsOf(
   return hosts;
 }
 
-/** Returns undefined for a match that a lookup of host and path decides. */
+/**
+ * Returns undefined for a match that a lookup of host and path decides. `call` holds regular expressions for the
+ * service and method of a gRPC call.
+ */
 function measureCondition(
   { path, call, method, headers, queryParams }: HttpRouteMatch,
   isGrpc: boolean,
@@ -247,10 +253,10 @@ function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
     const matches = ruleOf(record)?.matches ?? [];
     const tests = (record.kind === 'supported' && record.canary?.tests) || [];
     // Each test of a canary is one more condition of the match.
-    const tested = tests.flatMap(({ header }) =>
+    const canaryMatches = tests.flatMap(({ header }) =>
       matches.map((match) => ({ ...match, headers: [...match.headers, header] })),
     );
-    return [...tested, ...matches];
+    return [...canaryMatches, ...matches];
   });
 }
 
@@ -263,7 +269,7 @@ function listConditions(path: string, hostChain: readonly MatchesByPath[]): read
   const found: MeasuredCondition[] = [];
   const paths = path.startsWith('=') ? [path, ...prefixesOf(path.slice(1))] : prefixesOf(path);
   for (const byPath of hostChain) {
-    const alongPath = paths.flatMap((each) => byPath.get(each) ?? []);
+    const alongPath = paths.flatMap((prefix) => byPath.get(prefix) ?? []);
     const isDecided = path.startsWith('=') && byPath.get(path)?.isFinal === true;
     if (!isDecided) found.push(...alongPath.flatMap(({ patterns }) => patterns));
     for (const pathMatches of alongPath) {

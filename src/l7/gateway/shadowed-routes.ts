@@ -16,11 +16,11 @@ export function findShadowed({ listener, routes }: AttachedListener): ReadonlyMa
     const winners = new Set<ServedRoute>();
     const matches = matchesOf(route);
     for (const host of commonHostnames(listener.hostname, 'hostnames' in route ? route.hostnames : [])) {
-      const ofHost = owners.get(host) ?? new Map<string, ServedRoute>();
-      owners.set(host, ofHost);
+      const ownersByMatch = owners.get(host) ?? new Map<string, ServedRoute>();
+      owners.set(host, ownersByMatch);
       for (const match of matches) {
-        const owner = ofHost.get(match) ?? route;
-        ofHost.set(match, owner);
+        const owner = ownersByMatch.get(match) ?? route;
+        ownersByMatch.set(match, owner);
         winners.add(owner);
       }
     }
@@ -36,7 +36,10 @@ export function findShadowed({ listener, routes }: AttachedListener): ReadonlyMa
  */
 const matchesOf = memoize((route: ServedRoute): readonly string[] => {
   if (!('rules' in route)) return [route.kind];
-  return route.rules
-    .flatMap((record) => (record.kind === 'supported' ? record.rule : record.closed)?.matches ?? [])
-    .map((match) => `${route.kind} ${JSON.stringify(match)}`);
+  return (
+    route.rules
+      // An unsupported rule keeps its matches in `closed`, so that their requests fail.
+      .flatMap((record) => (record.kind === 'supported' ? record.rule : record.closed)?.matches ?? [])
+      .map((match) => `${route.kind} ${JSON.stringify(match)}`)
+  );
 });

@@ -25,12 +25,14 @@ export function findPolicyForTarget<Policy extends TargetingPolicy>(
   policies: readonly Policy[],
   target: TlsTarget & { readonly namespace: string },
 ): Policy | undefined {
-  const named = (portName: string | undefined) =>
+  const findOldestFor = (portName: string | undefined) =>
     policies
       .filter(({ namespace }) => namespace === target.namespace)
       .filter(({ targets }) => targets.some((candidate) => isSameTarget(candidate, { ...target, portName })))
       .toSorted(compareAge)[0];
-  return (target.portName === undefined ? undefined : named(target.portName)) ?? named(undefined);
+  return (
+    (target.portName === undefined ? undefined : findOldestFor(target.portName)) ?? findOldestFor(undefined)
+  );
 }
 
 /** Returns the oldest policy that wins one of this policy's targets, or undefined if there is no conflict. */

@@ -32,49 +32,56 @@ export class CertificateKeeper {
     desired: ReadonlyMap<string, UsedCertificate>,
     nowMs: number,
   ): ReadonlyMap<string, RejectedCertificate> {
-    const earlier = new Map(
-      [...desired].flatMap(([file, { pem }]) => {
-        const last = this.#served.get(file) ?? recallCertificate(this.#stateDirectory, file);
-        return last === undefined || last.pem === pem ? [] : [[file, last] as const];
+    const previousCertificates = new Map(
+      [...desired].flatMap(([secret, { pem }]) => {
+        const last = this.#served.get(secret) ?? readServedCertificate(this.#stateDirectory, secret);
+        return last === undefined || last.pem === pem ? [] : [[secret, last] as const];
       }),
     );
     // A certificate from the files is tried too, because HAProxy may have been upgraded since.
-    this.#loadErrors = new Map([...this.#testWithHaproxy(desired), ...this.#testWithHaproxy(earlier)]);
+    this.#loadErrors = new Map([
+      ...this.#testWithHaproxy(desired),
+      ...this.#testWithHaproxy(previousCertificates),
+    ]);
     this.#served = new Map();
     const rejected = new Map<string, RejectedCertificate>();
-    for (const [file, certificate] of desired) {
-      const last = earlier.get(file);
+    for (const [secret, certificate] of desired) {
+      const last = previousCertificates.get(secret);
       const lastGood = last && this.#loadErrors.get(last.pem) === undefined ? last : undefined;
       // If clients reject both, the newer one is served, so that they report the current problem.
       const defectOf = (candidate: Certificate) => findDefect(candidate, certificate.usedFor, nowMs);
       const isLastValid = lastGood !== undefined && defectOf(lastGood) === undefined;
       const why = this.#loadErrors.get(certificate.pem) ?? (isLastValid ? defectOf(certificate) : undefined);
-      if (why !== undefined) rejected.set(file, { why, lastGood });
+      if (why !== undefined) rejected.set(secret, { why, lastGood });
       const served = why === undefined ? certificate : lastGood;
-      if (served !== undefined) this.#served.set(file, served);
+      if (served !== undefined) this.#served.set(secret, served);
     }
     return rejected;
   }
 
   /** Returns each PEM with HAProxy's error for it. HAProxy tests each certificate only once. */
   #testWithHaproxy(certificates: Certificates): readonly (readonly [string, string | undefined])[] {
-    const all = [...certificates].map(([file, { pem }]) => [file, pem] as const);
+    const all = [...certificates].map(([secret, { pem }]) => [secret, pem] as const);
     const untried = new Map(all.filter(([, pem]) => !this.#loadErrors.has(pem)));
     const rejected = findRejectedCertificates(switchFolderOf(this.#stateDirectory), untried);
-    return all.map(([file, pem]) => [pem, rejected.get(file) ?? this.#loadErrors.get(pem)]);
+    return all.map(([secret, pem]) => [pem, rejected.get(secret) ?? this.#loadErrors.get(pem)]);
   }
 }
 
-/** Returns the certificate of a Secret that HAProxy was last given. @param file `NAMESPACE/SECRET` */
-export function recallCertificate(stateDirectory: string, file: string): Certificate | undefined {
-  const pem = readText(join(currentFolder(stateDirectory), file)) ?? '';
+/**
+ * Returns the certificate of a Secret that HAProxy was last given.
+ * @param secret `NAMESPACE/SECRET`, which is also the name of its file
+ */
+export function readServedCertificate(stateDirectory: string, secret: string): Certificate | undefined {
+  const pem = readText(join(currentFolder(stateDirectory), secret)) ?? '';
   const reading = readCertificate(pem, pem);
   return reading.ok ? reading.certificate : undefined;
 }
 
 /**
  * Returns why clients reject a certificate now. It suffices that the certificate suits one of its listeners, because a
- * renewal may drop hostnames on purpose.
+ * renewal may drop hostnames on purpose. `flaw` is a cause that applies at any time.
+ * @param usedFor the hostname of each listener that presents the certificate
  */
 function findDefect(
   { flaw, hostNames, startsMs, expiresMs }: Certificate,

@@ -35,7 +35,7 @@ import {
 } from './cluster/switch-kinds.ts';
 import type { DesiredStateSource, HostFacts } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { listNameProblems, reportNameProblems } from './desired/named-servers.ts';
+import { listDnsProblems, reportDnsProblems } from './desired/named-servers.ts';
 import { describeRejectedCertificate } from './desired/open-ports.ts';
 import type { Translation } from './desired/translate.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
@@ -50,22 +50,24 @@ export interface ClusterStateSourceOptions {
   /** @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
   /** Returns the certificate of a Secret that an earlier process served. */
-  readonly recall?: (secret: string) => Certificate | undefined;
+  readonly readLastServed?: (secret: string) => Certificate | undefined;
 }
 
 /** The last translation of the objects into a desired state, with the changes that it has not seen yet. */
 interface TrackedTranslation {
   readonly translation: Translation;
   /** The inputs of the translation for which no watch reports changes. They are compared at each `compute`. */
-  readonly unwatched: readonly unknown[];
+  readonly unwatchedInputs: readonly unknown[];
   readonly removed: Set<HttpRoute | TlsRoute>;
   readonly added: Set<HttpRoute | TlsRoute>;
+  /** The Services whose servers or ports have changed, as `namespace/name`. */
   readonly services: Set<string>;
 }
 
 /** Computes the desired state from the Gateway API objects of a cluster. */
 export class ClusterStateSource implements DesiredStateSource {
   readonly #options: ClusterStateSourceOptions;
+  /** The watch and the store of each kind of Kubernetes object. A kind `isAbsent` if the cluster does not serve it. */
   readonly #kinds: SwitchKinds;
   readonly #certificates: CertificateReader<Certificate>;
   readonly #caCertificates: CertificateReader<{ readonly pem: string }>;
@@ -74,7 +76,10 @@ export class ClusterStateSource implements DesiredStateSource {
   #surplusPasswords: readonly string[] = [];
   readonly #reporter: CertificateReporter;
   readonly #sessions: SessionSecrets;
-  /** The addresses that the translation has looked up among the pods of other namespaces. */
+  /**
+   * The addresses of servers for which the translation has looked for a pod of another namespace. A change of a pod
+   * with such an address needs a new translation.
+   */
   readonly #staticServers = new Set<IpAddress>();
   #onChange = (): void => {};
   #unsubscribe = (): void => {};
@@ -147,11 +152,11 @@ export class ClusterStateSource implements DesiredStateSource {
     if (!isComplete) return undefined;
     if (this.#secretsRequestedFor !== this.#version) {
       const objects = this.#clusterObjects();
-      this.#certificates.want(findSecrets(objects));
-      this.#caCertificates.want(new Set([...findCaCertificates(this.#kinds), ...findClientCas(objects)]));
+      this.#certificates.setKeys(findSecrets(objects));
+      this.#caCertificates.setKeys(new Set([...findCaCertificates(this.#kinds), ...findClientCas(objects)]));
       if (this.#options.hasIngresses === true) {
         const { wanted, surplus } = findPasswordSecrets(objects);
-        this.#passwords.want(new Set(wanted));
+        this.#passwords.setKeys(new Set(wanted));
         this.#surplusPasswords = surplus;
       }
     }
@@ -166,17 +171,26 @@ export class ClusterStateSource implements DesiredStateSource {
   }
 
   compute(facts: HostFacts): DesiredSwitchState {
-    const unwatched = [...facts.ownAddresses, ...listKinds(this.#kinds).map(({ isAbsent }) => isAbsent)];
+    const unwatchedInputs = [
+      ...facts.ownAddresses,
+      ...listKinds(this.#kinds).map(({ isAbsent }) => isAbsent),
+    ];
     const last = this.#tracked;
     const isUpdated =
       last !== undefined &&
-      isSameList(last.unwatched, unwatched) &&
+      isSameList(last.unwatchedInputs, unwatchedInputs) &&
       last.translation.update({ ...last, removed: [...last.removed], added: [...last.added] }, facts);
     if (!isUpdated) this.#staticServers.clear();
     const translation = isUpdated ? last.translation : translateCluster(this.#clusterObjects(), facts);
-    this.#tracked = { translation, unwatched, removed: new Set(), added: new Set(), services: new Set() };
-    this.#warnOfLimited(translation.desired);
-    this.#warnOfNames(translation.desired);
+    this.#tracked = {
+      translation,
+      unwatchedInputs,
+      removed: new Set(),
+      added: new Set(),
+      services: new Set(),
+    };
+    this.#warnOfServerQuota(translation.desired);
+    this.#warnOfDnsProblems(translation.desired);
     return { ...translation.desired, rejections: [], sessionKeys: this.#sessions.secrets };
   }
 
@@ -184,7 +198,7 @@ export class ClusterStateSource implements DesiredStateSource {
     this.#tracked = undefined;
   }
 
-  #warnOfLimited({ limitedNamespaces }: DesiredSwitchState): void {
+  #warnOfServerQuota({ limitedNamespaces }: DesiredSwitchState): void {
     const message = 'the routes of a namespace need too many servers, so its largest backends get only some';
     for (const [namespace, servers] of limitedNamespaces)
       if (this.#limitedNamespaces.get(namespace) !== servers)
@@ -192,10 +206,10 @@ export class ClusterStateSource implements DesiredStateSource {
     this.#limitedNamespaces = limitedNamespaces;
   }
 
-  #warnOfNames({ names }: DesiredSwitchState): void {
+  #warnOfDnsProblems({ names }: DesiredSwitchState): void {
     const problems = new Map(
       names.flatMap((use) =>
-        listNameProblems([use]).map(
+        listDnsProblems([use]).map(
           ({ object, message }) => [dnsBackendKey(use.object, use.port), `${object}: ${message}`] as const,
         ),
       ),
@@ -211,15 +225,15 @@ export class ClusterStateSource implements DesiredStateSource {
     const { namespaces, referenceGrants, addressPools, switchServices } = kinds;
     const { httpRoutes, grpcRoutes, tlsRoutes, backendTlsPolicies } = kinds;
     const { store: grants } = referenceGrants;
-    const setsBy = (index: 'gateway' | 'namespace', value: string) =>
+    const listenerSetsBy = (index: 'gateway' | 'namespace', value: string) =>
       kinds.listenerSets.isAbsent ? [] : kinds.listenerSets.store.byIndex(index, value);
-    const join = (gateway: GatewayRecord) =>
+    const addListenerSets = (gateway: GatewayRecord) =>
       withListenerSets(
         gateway,
-        setsBy('gateway', objectKey(gateway)),
+        listenerSetsBy('gateway', objectKey(gateway)),
         (name) => namespaces.store.get(name)?.labels,
       );
-    const forwarding = {
+    const forwardingObjects = {
       switchServices: [...switchServices.store.values()],
       addressPools: [...addressPools.store.values()],
     };
@@ -231,14 +245,14 @@ export class ClusterStateSource implements DesiredStateSource {
         apiServerSlices: kinds.apiServerSlices.store.values(),
         apiServerAddresses: this.#apiServerAddresses,
       }),
-      ...forwarding,
+      ...forwardingObjects,
       namespaceLabels: new Map([...namespaces.store.values()].map(({ name, labels }) => [name, labels])),
-      gateways: [...kinds.gateways.store.values()].map(join),
+      gateways: [...kinds.gateways.store.values()].map(addListenerSets),
       gateway: (key) => {
         const gateway = kinds.gateways.store.get(key);
-        return gateway && join(gateway);
+        return gateway && addListenerSets(gateway);
       },
-      listenerSetsOf: (namespace) => setsBy('namespace', namespace),
+      listenerSetsOf: (namespace) => listenerSetsBy('namespace', namespace),
       gatewaysOf: (namespace) => kinds.gateways.store.byIndex('namespace', namespace),
       gatewayClass: (name) => kinds.gatewayClasses.store.get(name),
       balancingPolicy: (key) => kinds.balancingPolicies.store.get(key),
@@ -247,7 +261,7 @@ export class ClusterStateSource implements DesiredStateSource {
           ({ isAbsent, store }): readonly (HttpRoute | TlsRoute)[] =>
             isAbsent
               ? []
-              : [gateway, ...setsBy('gateway', gateway).map(objectKey)].flatMap(
+              : [gateway, ...listenerSetsBy('gateway', gateway).map(objectKey)].flatMap(
                   (key): readonly (HttpRoute | TlsRoute)[] => store.byIndex('gateway', key),
                 ),
         ),
@@ -256,7 +270,7 @@ export class ClusterStateSource implements DesiredStateSource {
           labelsOf: (name) => namespaces.store.get(name)?.labels,
           snatRemedyOf: (key) => {
             const found = kinds.gateways.store.get(key);
-            return found && snatRemedyOf(found, forwarding);
+            return found && snatRemedyOf(found, forwardingObjects);
           },
           classes: [...(kinds.ingressClasses?.store.values() ?? [])],
           ingressesOf: (className) => kinds.ingresses?.store.byIndex('class', className) ?? [],
@@ -292,12 +306,13 @@ export class ClusterStateSource implements DesiredStateSource {
     return [];
   }
 
+  /** Reports the problems of certificates, passwords and DNS names to the controller, which cannot find them itself. */
   reportRejected(rejected: HostFacts['rejectedCertificates']): void {
     const { clock } = this.#options.connection;
     const certificate = (secret: string) =>
       rejected.has(secret) ? rejected.get(secret)?.lastGood : this.#certificates.get(secret);
     const warnings = findCertificateWarnings({ ...this.#clusterObjects(), certificate }, clock.wallMs());
-    const nameProblems = reportNameProblems(this.#tracked?.translation.desired.names ?? []);
+    const nameProblems = reportDnsProblems(this.#tracked?.translation.desired.names ?? []);
     const report = new Map([...this.#certificates.problems, ...warnings, ...nameProblems]);
     for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesKey(key), problem);
     for (const [key, problem] of this.#passwords.problems) report.set(passwordsReportKey(key), problem);

@@ -13,6 +13,8 @@ export interface ListenerStats extends ListenerResponses {
 
 /**
  * Describes the routes and servers of each wanted listener, for `status`, `inspect` and `ui`.
+ * @param desired `rows` is HAProxy's route map, `allocations` are its backend sections with their server slots, and
+ * `leaving` has the servers that drain
  * @param failing why each server is down, by the id of its check; undefined before its first probe
  */
 export function describeListeners(
@@ -21,53 +23,60 @@ export function describeListeners(
   isWanted: (name: string) => boolean,
 ): readonly ListenerStats[] {
   const sections = Map.groupBy(desired.allocations, ({ name }) => name);
-  const failed = desired.checks.filter(({ id }) => failing.has(id));
-  const down = Map.groupBy(failed, ({ backend }) => backend);
+  const failingChecks = desired.checks.filter(({ id }) => failing.has(id));
+  const failingByBackend = Map.groupBy(failingChecks, ({ backend }) => backend);
   const describeBackend = ({ name, object }: NamedShare['backend']): readonly RealServerOverview[] => {
-    const rows = new Map<string, RealServerOverview>();
+    const servers = new Map<string, RealServerOverview>();
     for (const { slots, weights } of sections.get(name) ?? [])
       for (const address of slots.filter((slot) => slot !== undefined)) {
         const isLeaving = desired.leaving.has(address);
         const [state, reason] = isLeaving
           ? (['Draining', 'Drained'] as const)
           : (['Serving', 'Configured'] as const);
-        rows.set(address, { address, backend: name, object, state, reason, weight: weights?.[address] ?? 1 });
+        servers.set(address, {
+          address,
+          backend: name,
+          object,
+          state,
+          reason,
+          weight: weights?.[address] ?? 1,
+        });
       }
-    for (const { id, server: address } of down.get(name) ?? []) {
+    for (const { id, server: address } of failingByBackend.get(name) ?? []) {
       const reason = failing.get(id);
       const message = reason === undefined ? 'no probe has finished yet' : failureReasons[reason];
-      const row = { ...rows.get(address), address, backend: name, object, health: { isUp: false } };
-      rows.set(address, { ...row, state: 'Failing', reason: reason ?? 'NotAskedYet', message });
+      const row = { ...servers.get(address), address, backend: name, object, health: { isUp: false } };
+      servers.set(address, { ...row, state: 'Failing', reason: reason ?? 'NotAskedYet', message });
     }
-    return [...rows.values()];
+    return [...servers.values()];
   };
   return desired.configuration.listeners.flatMap(({ name }, index) => {
     if (!isWanted(name)) return [];
-    const all = listUses(listTables(desired.rows, index + 1));
-    const uses = [...Map.groupBy(all, ({ rule }) => rule.route).values()];
-    const backends = new Map(uses.flat().map(({ backend }) => [backend.name, backend]));
+    const allUses = listUses(listTables(desired.rows, index + 1));
+    const usesByRoute = [...Map.groupBy(allUses, ({ rule }) => rule.route).values()];
+    const backends = new Map(usesByRoute.flat().map(({ backend }) => [backend.name, backend]));
     const realServers = [...backends.values()].flatMap(describeBackend);
-    return [{ name, routes: uses.flatMap(describeRoute), realServers }];
+    return [{ name, routes: usesByRoute.flatMap(describeRoute), realServers }];
   });
 }
 
 /**
  * Adds the counts of responses to a listener and its backends.
- * @param counted by the name of the listener or backend
+ * @param responsesByName by the name of the listener or backend
  */
 export function addResponses(
   listener: ListenerStats,
-  counted: ReadonlyMap<string, Responses>,
+  responsesByName: ReadonlyMap<string, Responses>,
 ): ListenerStats {
   const backends = listener.routes
     .flatMap((route) => route.backends)
     .flatMap((name) => {
-      const responses = counted.get(name);
+      const responses = responsesByName.get(name);
       return responses === undefined ? [] : [[name, responses] as const];
     });
   return {
     ...listener,
-    responses: counted.get(listener.name),
+    responses: responsesByName.get(listener.name),
     backendResponses: Object.fromEntries(backends),
   };
 }
@@ -75,6 +84,10 @@ export function addResponses(
 /** A rule that sends requests for a host to a backend. */
 type BackendUse = Pick<NamedShare, 'backend'> & { readonly rule: RuleName; readonly host: string };
 
+/**
+ * Lists the backend of each outcome of each path. A path of an Ingress may have a second decision, `byLength`, in which
+ * the longest match wins.
+ */
 function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly BackendUse[] {
   return tables.flatMap(({ host, paths }) =>
     [...paths.values()]

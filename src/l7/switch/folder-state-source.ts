@@ -14,7 +14,7 @@ import {
 import { FolderTranslation } from './folder/translate-folder.ts';
 import type { DesiredStateSource, HostFacts } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { listNameProblems } from './desired/named-servers.ts';
+import { listDnsProblems } from './desired/named-servers.ts';
 import { SavedRoutes } from './saved-routes.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
 import type { SwitchProblem } from './switch-report.ts';
@@ -22,7 +22,7 @@ import type { SwitchProblem } from './switch-report.ts';
 export interface FolderStateSourceOptions extends Omit<FolderSourceOptions, 'lastGood'> {
   /** Where the objects are saved, so that a restart with a broken file loses none. */
   readonly lastGoodFile: string;
-  /** @default no command drains a server */
+  /** The servers that the command `drain server` has drained. @default none */
   readonly drainedServers?: DrainedServers;
 }
 
@@ -69,6 +69,7 @@ export class FolderStateSource implements DesiredStateSource {
   }
 
   compute(facts: HostFacts): DesiredSwitchState {
+    // A rejected object is replaced by a stand-in, which makes its requests fail.
     const resources = groupResources(
       this.#state === undefined ? [] : withStandIns(this.#state),
       this.#state?.brokenObjects.values(),
@@ -93,6 +94,8 @@ export class FolderStateSource implements DesiredStateSource {
 
   problems({ rejections, names }: DesiredSwitchState): readonly SwitchProblem[] {
     if (this.#state === undefined) return [];
+    // `omitted` counts the problems beyond the listed ones. `heldRemovals` counts the missing objects that stay until a
+    // second read confirms their removal.
     const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
     const toProblem = (message: string): SwitchProblem => ({ message });
     return [
@@ -117,7 +120,7 @@ export class FolderStateSource implements DesiredStateSource {
           return { location: position && formatPosition(position), object, reason, message };
         },
       ),
-      ...listNameProblems(names),
+      ...listDnsProblems(names),
     ];
   }
 

@@ -16,7 +16,7 @@ export { switchFolderOf } from './haproxy/files.ts';
 export { oldHaproxyWarning, readHaproxyVersion } from './haproxy/haproxy-version.ts';
 export { finishHaproxy } from './finish-haproxy.ts';
 export { openSwitchEndpoint } from './switch-endpoint.ts';
-export { confirmServing, readReport, type SwitchProblem, type SwitchReport } from './switch-report.ts';
+export { correctIfHaproxyGone, readReport, type SwitchProblem, type SwitchReport } from './switch-report.ts';
 export { runSwitch, type RunningSwitch } from './run-switch.ts';
 export { translateFolder } from './folder/translate-folder.ts';
 export { previewSwitch } from './preview-switch.ts';

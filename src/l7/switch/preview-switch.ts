@@ -2,7 +2,7 @@ import { isLvsError, type Logger } from '#base';
 import { groupResources, readManifestFolder, withStandIns, type ManifestReading } from '#manifests';
 import { describeRoutes } from './desired/describe-routes.ts';
 import { translateFolder } from './folder/translate-folder.ts';
-import { readDescription, readAllocations } from './haproxy/files.ts';
+import { readRouteDescriptions, readAllocations } from './haproxy/files.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
 import { describeRejection, type RouteMessage } from './validate-routes.ts';
 
@@ -25,20 +25,21 @@ export function previewSwitch(
 ): SwitchPreview {
   const reading = readObjects(folder);
   const allocations = readAllocations(stateDirectory, { logger, renamesUnreadable: false });
-  const before = readDescription(stateDirectory);
+  const currentRoutes = readRouteDescriptions(stateDirectory);
+  // A rejected object is replaced by a stand-in, which makes its requests fail.
   const desired = translateFolder({
     ...groupResources(withStandIns(reading)),
     ownAddresses,
     allocations,
     systemCaCertificates,
   });
-  const description = describeRoutes(desired);
-  const desiredLines = new Set(description);
-  const currentLines = new Set(before);
+  const desiredRoutes = describeRoutes(desired);
+  const desiredLines = new Set(desiredRoutes);
+  const currentLines = new Set(currentRoutes);
   return {
     lines: [
-      ...before.filter((line) => !desiredLines.has(line)).map((line) => `remove route ${line}`),
-      ...description.filter((line) => !currentLines.has(line)).map((line) => `add route ${line}`),
+      ...currentRoutes.filter((line) => !desiredLines.has(line)).map((line) => `remove route ${line}`),
+      ...desiredRoutes.filter((line) => !currentLines.has(line)).map((line) => `add route ${line}`),
     ],
     problems: desired.rejections.map((rejection) => describeRejection(rejection, reading.objects)),
   };

@@ -5,7 +5,7 @@ type ResponseTotals = Pick<SwitchReport, 'listeners' | 'backends'>;
 type Counts = ReadonlyMap<string, Omit<Responses, 'seconds'>>;
 
 const windowMs = 60_000;
-const stepMs = 10_000;
+const sampleIntervalMs = 10_000;
 
 /** Turns HAProxy's totals into those of about the last minute, so that an old outage does not look like a current one. */
 export class RecentResponses {
@@ -19,13 +19,13 @@ export class RecentResponses {
   add(totals: ResponseTotals, nowMs: number): void {
     const last = this.#samples.at(-1);
     // A report without listeners means that HAProxy did not respond.
-    if (totals.listeners.length === 0 || (last !== undefined && nowMs - last.atMs < stepMs)) return;
+    if (totals.listeners.length === 0 || (last !== undefined && nowMs - last.atMs < sampleIntervalMs)) return;
     const oldest = this.#samples.findLastIndex(({ atMs }) => nowMs - atMs >= windowMs);
     this.#samples = [...this.#samples.slice(Math.max(0, oldest)), { atMs: nowMs, counts: countsOf(totals) }];
   }
 
-  /** @returns the responses by the name of the listener or backend */
-  until(totals: ResponseTotals, nowMs: number): ReadonlyMap<string, Responses> {
+  /** Returns the responses between the oldest sample and these totals, by the name of the listener or backend. */
+  countRecent(totals: ResponseTotals, nowMs: number): ReadonlyMap<string, Responses> {
     const [first] = this.#samples;
     if (first === undefined) return new Map();
     const seconds = Math.ceil((nowMs - first.atMs) / 1000);

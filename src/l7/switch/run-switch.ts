@@ -13,7 +13,7 @@ import { DrainedServers, openManifestFolder } from '#manifests';
 import { lockDirectory } from '#restart';
 import { ReconcileTimer } from '#runtime';
 import { AccessLog } from './access-log/access-log.ts';
-import { CertificateKeeper, recallCertificate } from './certificate-keeper.ts';
+import { CertificateKeeper, readServedCertificate } from './certificate-keeper.ts';
 import { ClusterStateSource } from './cluster-state-source.ts';
 import { addResponses, describeListeners, type ListenerStats } from './describe-listeners.ts';
 import { backendNameOf } from './desired/named-servers.ts';
@@ -32,7 +32,7 @@ import { Resync } from './resync.ts';
 import { ServerDrains } from './server-drains.ts';
 import { ServerHealth } from './server-health.ts';
 import { ServerLoads } from './server-loads.ts';
-import { ServerNames } from './server-names.ts';
+import { BackendResolver } from './server-names.ts';
 import { ServerProtocols } from './server-protocols.ts';
 import { SwitchReporter, ignoreUnavailable } from './switch-reporter.ts';
 import type { SwitchReport } from './switch-report.ts';
@@ -116,8 +116,9 @@ export async function runSwitch(options: RunSwitchOptions): Promise<RunningSwitc
 
 function openSource(options: RunSwitchOptions): DesiredStateSource {
   const { from, clock, stateDirectory } = options;
-  const recall = (secret: string) => recallCertificate(stateDirectory, secret);
-  if ('connection' in from) return new ClusterStateSource({ ...from, logger: options.logger, recall });
+  const readLastServed = (secret: string) => readServedCertificate(stateDirectory, secret);
+  if ('connection' in from)
+    return new ClusterStateSource({ ...from, logger: options.logger, readLastServed });
   return new FolderStateSource({
     ...options,
     folder: openManifestFolder(from.manifestFolder, clock),
@@ -135,7 +136,7 @@ class SwitchAgent implements RunningSwitch {
   readonly #reconciler: HaproxyReconciler;
   readonly #source: DesiredStateSource;
   readonly #health: ServerHealth;
-  readonly #names: ServerNames;
+  readonly #dnsNames: BackendResolver;
   /** Since when changes wait for DNS. */
   #waitingSinceMs: number | undefined;
   readonly #protocols: ServerProtocols;
@@ -144,12 +145,13 @@ class SwitchAgent implements RunningSwitch {
   readonly #unlock: () => void;
   readonly #accessLog: AccessLog | undefined;
   readonly #timer = new ReconcileTimer({ run: () => this.#reconcile(), nextInMs: () => checkIntervalMs });
-  /**
-   * The state that HAProxy has and the inputs that it came from, or undefined if it is not fully applied. `weights` is
-   * the version of the weights.
-   */
-  #last:
-    | { readonly inputs: readonly unknown[]; readonly weights: number; readonly desired: DesiredSwitchState }
+  /** The state that HAProxy has and the inputs that it came from, or undefined if it is not fully applied. */
+  #lastReconcile:
+    | {
+        readonly inputs: readonly unknown[];
+        readonly weightsVersion: number;
+        readonly desired: DesiredSwitchState;
+      }
     | undefined;
   /** The last state that HAProxy has taken. */
   #applied: DesiredSwitchState | undefined;
@@ -174,7 +176,7 @@ class SwitchAgent implements RunningSwitch {
     this.#reconciler = new HaproxyReconciler(options);
     this.#certificates = new CertificateKeeper(options.stateDirectory);
     this.#health = new ServerHealth({ ...options, onChange: () => this.#timer.wake() });
-    this.#names = new ServerNames({
+    this.#dnsNames = new BackendResolver({
       ...options,
       file: join(switchFolderOf(options.stateDirectory), 'names.json'),
       onChange: () => this.#timer.wake(),
@@ -203,7 +205,7 @@ class SwitchAgent implements RunningSwitch {
       await this.#timer.start(async () => void (await this.#reconcile()));
     } catch (error) {
       this.#watchdog.stop();
-      this.#names.close();
+      this.#dnsNames.close();
       this.#protocols.close();
       throw error;
     }
@@ -231,11 +233,11 @@ class SwitchAgent implements RunningSwitch {
   }
 
   async describe(isWanted: (listener: string) => boolean): Promise<readonly ListenerStats[]> {
-    const counted = await this.#reporter.readResponses();
+    const responsesByName = await this.#reporter.readResponses();
     const listeners = this.#applied
       ? describeListeners(this.#applied, this.#health.listFailing(), isWanted)
       : [];
-    return listeners.map((listener) => addResponses(listener, counted));
+    return listeners.map((listener) => addResponses(listener, responsesByName));
   }
 
   reload(): void {
@@ -249,7 +251,7 @@ class SwitchAgent implements RunningSwitch {
     await stopped;
     await this.#reconciler.save();
     this.#watchdog.stop();
-    this.#names.close();
+    this.#dnsNames.close();
     this.#protocols.close();
     await this.#health.close();
     try {
@@ -266,7 +268,7 @@ class SwitchAgent implements RunningSwitch {
     await this.#run();
     const { saveDueMs = Infinity } = this.#reconciler;
     if (this.#options.clock.monotonicMs() >= saveDueMs && !(await this.#reconciler.save())) {
-      this.#last = undefined;
+      this.#lastReconcile = undefined;
       this.#timer.wake();
     }
     await this.#reporter.update();
@@ -285,10 +287,10 @@ class SwitchAgent implements RunningSwitch {
       ownAddresses.join(' '),
       this.#health.version,
       this.#drains.version,
-      this.#names.version,
+      this.#dnsNames.version,
       this.#protocols.version,
     ];
-    const { version: weights } = this.#loads;
+    const { version: weightsVersion } = this.#loads;
     const { isRunning } = this.#reconciler;
     if (!isRunning) this.#watchdog.logExit();
     const isCompareDue =
@@ -296,11 +298,11 @@ class SwitchAgent implements RunningSwitch {
       !isRunning ||
       this.#watchdog.isUnreachable ||
       findTakenPorts([...this.#takenPorts]).size < this.#takenPorts.size;
-    const hasSameInputs = isSameList(inputs, this.#last?.inputs ?? []);
-    const last = hasSameInputs && !isCompareDue && !this.#resync.isDue ? this.#last : undefined;
-    if (last?.weights === weights) return;
+    const hasSameInputs = isSameList(inputs, this.#lastReconcile?.inputs ?? []);
+    const last = hasSameInputs && !isCompareDue && !this.#resync.isDue ? this.#lastReconcile : undefined;
+    if (last?.weightsVersion === weightsVersion) return;
     if (isCompareDue) this.#comparedMs = clock.monotonicMs();
-    this.#last = undefined;
+    this.#lastReconcile = undefined;
     const compute = () =>
       this.#resync.compute(this.#source, () => this.#compute(ownAddresses), hasSameInputs);
     let desired: DesiredSwitchState | undefined;
@@ -312,16 +314,17 @@ class SwitchAgent implements RunningSwitch {
       // every second.
       desired = last === undefined ? compute() : reweigh(last.desired, this.#weightOf);
       if (this.#applied === undefined) desired = await this.#discoverServers(desired, ownAddresses);
-      void this.#names.follow(desired.names.map(({ name }) => name));
-      void this.#protocols.follow(desired.http2Backends);
-      this.#names.save();
+      void this.#dnsNames.setNames(desired.names.map(({ name }) => name));
+      void this.#protocols.setBackends(desired.http2Backends);
+      this.#dnsNames.save();
       const isDone = await this.#apply(desired, isCompareDue).finally(() => {
         // Updating the checks and weight pools takes milliseconds with thousands of servers, so it comes after HAProxy
         // has the change.
         if (last === undefined && desired !== undefined) this.#updateChecksAndPools(desired);
       });
       if (isDone) this.#applied = desired;
-      if (isDone && (await this.#endRequests())) this.#last = { inputs, weights, desired };
+      if (isDone && (await this.#endOverdueRequests()))
+        this.#lastReconcile = { inputs, weightsVersion, desired };
       this.#reporter.noteReconcile(desired, isDone, this.#source.problems(desired));
     } catch (error) {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
@@ -340,9 +343,9 @@ class SwitchAgent implements RunningSwitch {
     desired: DesiredSwitchState,
     ownAddresses: readonly string[],
   ): Promise<DesiredSwitchState> {
-    await this.#names.follow(desired.names.map(({ name }) => name));
+    await this.#dnsNames.setNames(desired.names.map(({ name }) => name));
     const resolved = desired.names.length === 0 ? desired : this.#compute(ownAddresses);
-    await this.#protocols.follow(resolved.http2Backends);
+    await this.#protocols.setBackends(resolved.http2Backends);
     return resolved.http2Backends.length === 0 ? resolved : this.#compute(ownAddresses);
   }
 
@@ -350,14 +353,16 @@ class SwitchAgent implements RunningSwitch {
    * Whether the new routes must wait, because their DNS names are not resolved yet. HAProxy then keeps its old routes,
    * and only the servers of the other backends are updated.
    */
-  async #waitsForNames({ names, allocations }: DesiredSwitchState): Promise<boolean> {
-    const unknown = new Set(names.filter(({ addresses }) => addresses === undefined).map(backendNameOf));
-    if (unknown.size === 0 || !this.#reconciler.isRunning) return false;
+  async #waitsForDns({ names, allocations }: DesiredSwitchState): Promise<boolean> {
+    const unresolvedBackends = new Set(
+      names.filter(({ addresses }) => addresses === undefined).map(backendNameOf),
+    );
+    if (unresolvedBackends.size === 0 || !this.#reconciler.isRunning) return false;
     const nowMs = this.#options.clock.monotonicMs();
     this.#waitingSinceMs ??= nowMs;
     if (nowMs - this.#waitingSinceMs >= maxLookupWaitMs) return false;
     await this.#reconciler.ensureServers({
-      allocations: allocations.filter(({ name = '' }) => !unknown.has(name)),
+      allocations: allocations.filter(({ name = '' }) => !unresolvedBackends.has(name)),
     });
     return true;
   }
@@ -369,7 +374,7 @@ class SwitchAgent implements RunningSwitch {
       weightOf: this.#weightOf,
       hasLeft: (server: string) => this.#drains.hasLeft(server),
       hasHttp2WebSockets: this.#protocols.hasHttp2WebSockets,
-      addressesOf: this.#names.addressesOf,
+      addressesOf: this.#dnsNames.addressesOf,
       allocations: this.#reconciler.allocations,
       takenPorts: new Set<string>(),
       rejectedCertificates: new Map(),
@@ -409,12 +414,12 @@ class SwitchAgent implements RunningSwitch {
    * Terminates the requests of servers after their drain. Clients are routed elsewhere first, so no new ones arrive.
    * @returns whether HAProxy has done it
    */
-  async #endRequests(): Promise<boolean> {
+  async #endOverdueRequests(): Promise<boolean> {
     const { overdue } = this.#drains;
     if (overdue.size === 0) return true;
     const count = await ignoreUnavailable(() => this.#reconciler.endRequests(overdue));
     if (count === undefined) return false;
-    this.#drains.noteEnd(overdue);
+    this.#drains.markEnded(overdue);
     if (count > 0)
       this.#options.logger.info('the drain of real servers is over, and their last requests have ended', {
         realServers: [...overdue].join(' '),
@@ -435,7 +440,8 @@ class SwitchAgent implements RunningSwitch {
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
   async #apply(desired: DesiredSwitchState, isFullCompare: boolean): Promise<boolean> {
-    const change = (await this.#waitsForNames(desired))
+    // `Later` means that HAProxy cannot take the change yet, and `Nothing` that it already has the state.
+    const change = (await this.#waitsForDns(desired))
       ? 'Later'
       : await this.#reconciler.ensure(desired, !isFullCompare);
     if (change !== 'Later') this.#waitingSinceMs = undefined;

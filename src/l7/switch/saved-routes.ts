@@ -23,9 +23,9 @@ export class SavedRoutes {
    * The objects that the previous process saved, kept until the first save. Empty if the file is missing or damaged.
    */
   #loaded: Objects;
-  #saved = '';
+  #savedText = '';
   #unsaved: Objects | undefined;
-  #cancel: (() => void) | undefined;
+  #cancelSave: (() => void) | undefined;
 
   constructor(file: string, { logger, timers }: { readonly logger: Logger; readonly timers: Timers }) {
     this.#timers = timers;
@@ -43,6 +43,7 @@ export class SavedRoutes {
     return { objects: this.#loaded };
   }
 
+  /** Returns the saved objects for a caller that needs only their names. */
   listNames(): Objects {
     return this.#loaded;
   }
@@ -54,23 +55,23 @@ export class SavedRoutes {
     this.#loaded = new Map();
     this.#unsaved = objects;
     if (objects.size <= maxItemsToSaveFirst) this.flush();
-    else this.#cancel ??= this.#timers.after(saveDelayMs, () => this.flush());
+    else this.#cancelSave ??= this.#timers.after(saveDelayMs, () => this.flush());
   }
 
   flush(): void {
     const objects = this.#unsaved;
-    this.#cancel?.();
-    this.#unsaved = this.#cancel = undefined;
+    this.#cancelSave?.();
+    this.#unsaved = this.#cancelSave = undefined;
     if (objects === undefined) return;
     const text = `[${[...objects.values()].map((object) => this.#format(object)).join(',\n')}]\n`;
-    if (text !== this.#saved) saveFile(this.#file, text);
-    this.#saved = text;
+    if (text !== this.#savedText) saveFile(this.#file, text);
+    this.#savedText = text;
   }
 
   /** Stores an object as it was written, because loading applies defaults and parses addresses again. */
   #format({ resource, file }: ManifestObject): string {
-    const known = this.#texts.get(resource);
-    if (known !== undefined) return known;
+    const cachedText = this.#texts.get(resource);
+    if (cachedText !== undefined) return cachedText;
     const text = JSON.stringify(
       {
         schemaVersion: savedRoutesFormat.version,

@@ -10,7 +10,7 @@ interface Drain {
   readonly sinceMs: number;
   /** When the drain began on the monotonic clock, so that a clock change terminates no requests early. */
   readonly beganMs: number;
-  /** The drain timeout. */
+  /** The drain timeout. The name is part of the stored format. */
   readonly patienceMs: number;
   /** When the server will terminate by itself, in milliseconds since the epoch. */
   readonly ownDeadlineMs: number | undefined;
@@ -55,9 +55,10 @@ export class ServerDrains {
   readonly #options: ServerDrainsOptions;
   readonly #file: string;
   readonly #drains: Map<string, Drain>;
+  /** The drain timeout of each server that served in the last desired state, in milliseconds. */
   #serving: DesiredSwitchState['serving'];
   #version = 0;
-  #written = '';
+  #writtenText = '';
 
   constructor(options: ServerDrainsOptions) {
     const { stateDirectory, clock, logger } = options;
@@ -107,16 +108,19 @@ export class ServerDrains {
     }
   }
 
-  /** Starts and cancels drains for the desired state that HAProxy is about to get. */
+  /**
+   * Starts and cancels drains for the desired state that HAProxy is about to get. Both maps hold the drain timeout of
+   * each server. A `leaving` server gets only the requests of clients that have its session cookie.
+   */
   setServers({ serving, leaving }: Pick<DesiredSwitchState, 'serving' | 'leaving'>): void {
     const { clock } = this.#options;
     for (const [server, { state }] of this.#drains)
       if (serving.has(server) || (state === 'Ended' && !leaving.has(server))) this.#drains.delete(server);
     const startDrain = (timeoutMs: number, server: string): void => {
       if (serving.has(server)) return;
-      const begun = { sinceMs: clock.wallMs(), beganMs: clock.monotonicMs(), ownDeadlineMs: undefined };
-      const known = this.#drains.get(server) ?? { ...begun, state: 'Running' };
-      this.#drains.set(server, { ...known, patienceMs: timeoutMs });
+      const startTimes = { sinceMs: clock.wallMs(), beganMs: clock.monotonicMs(), ownDeadlineMs: undefined };
+      const drain = this.#drains.get(server) ?? { ...startTimes, state: 'Running' };
+      this.#drains.set(server, { ...drain, patienceMs: timeoutMs });
     };
     if (serving !== this.#serving) this.#serving.forEach(startDrain);
     leaving.forEach(startDrain);
@@ -129,7 +133,7 @@ export class ServerDrains {
     return new Set([...this.#drains].flatMap(([server, { state }]) => (state === 'Over' ? [server] : [])));
   }
 
-  noteEnd(servers: ReadonlySet<string>): void {
+  markEnded(servers: ReadonlySet<string>): void {
     for (const server of servers) {
       const drain = this.#drains.get(server);
       if (drain !== undefined) this.#drains.set(server, { ...drain, state: 'Ended' });
@@ -140,6 +144,7 @@ export class ServerDrains {
   #write(): void {
     const document = { schemaVersion: drainsFormat.version, ...Object.fromEntries(this.#drains) };
     const text = JSON.stringify(document, (key, value: unknown) => (key === 'beganMs' ? undefined : value));
-    if (text !== this.#written) this.#written = saveFile(this.#file, text, { sync: false }) ? text : '';
+    if (text !== this.#writtenText)
+      this.#writtenText = saveFile(this.#file, text, { sync: false }) ? text : '';
   }
 }

@@ -28,7 +28,10 @@ export class ServerLoads {
   #allocations: readonly BackendAllocation[];
   #version = 0;
 
-  /** @param allocations the allocations of the previous process, from which the weights continue */
+  /**
+   * @param allocations the backend sections of HAProxy as the previous process left them; the weights continue from
+   * theirs
+   */
   constructor(allocations: readonly BackendAllocation[]) {
     this.#allocations = allocations;
     for (const { pool, weights = {} } of allocations)
@@ -60,20 +63,22 @@ export class ServerLoads {
   /** Sets all servers that have weights. */
   setPools({ pools, allocations }: Pick<DesiredSwitchState, 'pools' | 'allocations'>): void {
     this.#allocations = allocations;
-    const numbers = Map.groupBy(
+    const indexesByPool = Map.groupBy(
       pools.length === 0 ? [] : allocations.keys(),
       (index) => allocations[index]?.pool,
     );
     const last = this.#poolStates;
     this.#poolStates = new Map(
       pools.map((pool) => {
-        const known = last.get(pool.key);
+        const previous = last.get(pool.key);
+        // A change of these settings needs a new controller. `directorsRamp` is set if HAProxy applies a `slowStart`,
+        // so that the computed weights must have no ramp.
         const isSame =
-          known?.pool.scheduler === pool.scheduler &&
-          known.pool.directorsRamp === pool.directorsRamp &&
-          JSON.stringify(known.pool.policy) === JSON.stringify(pool.policy);
+          previous?.pool.scheduler === pool.scheduler &&
+          previous.pool.directorsRamp === pool.directorsRamp &&
+          JSON.stringify(previous.pool.policy) === JSON.stringify(pool.policy);
         const controller = isSame
-          ? known.controller
+          ? previous.controller
           : createWeightController({ ...pool, countsRequests: true });
         const scale = averageWeight / meanEffectiveWeight(pool.scheduler);
         controller.observeRealServers(
@@ -87,7 +92,7 @@ export class ServerLoads {
             };
           }),
         );
-        const backends = (numbers.get(pool.key) ?? []).map((index) => index + 1);
+        const backends = (indexesByPool.get(pool.key) ?? []).map((index) => index + 1);
         return [pool.key, { pool, controller, backends }];
       }),
     );

@@ -21,7 +21,7 @@ export const namesFormat: StoredFormat<{
   fallback: 'A backend by DNS name has no servers until a name server responds.',
 };
 
-export interface ServerNamesOptions {
+export interface BackendResolverOptions {
   /** Where the last addresses are kept for the next process. */
   readonly file: string;
   readonly timers: Timers;
@@ -46,19 +46,19 @@ const ttlMs = { min: 5000, max: 300_000 };
  * The refresh interval is at least this long times the number of names, so that thousands of names do not flood the
  * name server.
  */
-const paceMs = 20;
+const intervalPerNameMs = 20;
 const maxAddresses = 64;
 
 /** Resolves the DNS names of backends, and again when their TTL has passed. */
-export class ServerNames {
-  readonly #options: ServerNamesOptions;
+export class BackendResolver {
+  readonly #options: BackendResolverOptions;
   readonly #names = new Map<string, NameState>();
   /** The addresses of the last process, until it is known which names are in use. */
   readonly #savedAddresses = new Map<string, readonly IpAddress[]>();
   #version = 0;
   #savedVersion = 0;
 
-  constructor(options: ServerNamesOptions) {
+  constructor(options: BackendResolverOptions) {
     this.#options = options;
     const saved = loadStoredFile(options.file, namesFormat, {
       logger: options.logger,
@@ -80,7 +80,7 @@ export class ServerNames {
   readonly addressesOf = (name: string): readonly IpAddress[] | undefined => this.#names.get(name)?.addresses;
 
   /** Sets all names that are in use. Resolves when the first lookup of each new one has ended. */
-  async follow(names: readonly string[]): Promise<void> {
+  async setNames(names: readonly string[]): Promise<void> {
     const wanted = new Set(names);
     for (const [name, { cancel }] of this.#names)
       if (!wanted.has(name)) {
@@ -117,7 +117,7 @@ export class ServerNames {
   }
 
   close(): void {
-    void this.follow([]);
+    void this.setNames([]);
   }
 
   async #refresh(name: string, state: NameState): Promise<void> {
@@ -147,7 +147,7 @@ export class ServerNames {
     state.isFailing = error !== undefined;
     const ttls = [...ipv4.ttls, ...ipv6.ttls].map((seconds) => seconds * 1000);
     const delayMs = state.isFailing || ttls.length === 0 ? 0 : Math.min(...ttls, ttlMs.max);
-    const pauseMs = Math.max(delayMs, ttlMs.min, this.#names.size * paceMs);
+    const pauseMs = Math.max(delayMs, ttlMs.min, this.#names.size * intervalPerNameMs);
     state.cancel = timers.after(pauseMs, () => void this.#refresh(name, state));
     this.#publish(state, [...byFamily.IPv4, ...byFamily.IPv6]);
   }

@@ -43,7 +43,7 @@ export class ServerProtocols {
     this.#probes.get(backend)?.hasWebSockets === true;
 
   /** Sets all backends that are in use. Resolves when the first attempt for each new one has ended. */
-  async follow(backends: readonly Http2Backend[]): Promise<void> {
+  async setBackends(backends: readonly Http2Backend[]): Promise<void> {
     const wanted = new Map(backends.map((backend) => [backend.name, backend]));
     for (const [name, { cancel }] of this.#probes)
       if (!wanted.has(name)) {
@@ -60,7 +60,7 @@ export class ServerProtocols {
   }
 
   close(): void {
-    void this.follow([]);
+    void this.setBackends([]);
   }
 
   async #probeNextServer(probe: Probe): Promise<void> {

@@ -32,8 +32,8 @@ export interface SwitchEndpointOptions {
  */
 export function openSwitchEndpoint(options: SwitchEndpointOptions): Promise<HttpEndpoint> {
   const { running, listen, security } = options;
-  const check = (name: string, isFine: boolean | undefined, problem: string): readonly HealthCheck[] => [
-    { name, problem: isFine === true ? undefined : problem },
+  const check = (name: string, isHealthy: boolean | undefined, problem: string): readonly HealthCheck[] => [
+    { name, problem: isHealthy === true ? undefined : problem },
   ];
   const liveness = () => check('configuration', running()?.isConfigured, 'the routes have not been read yet');
   const readiness = () => check('haproxy', running()?.isReady, 'HAProxy does not serve the routes yet');

@@ -1,16 +1,16 @@
 import { Metrics, processMetrics, switchMetrics } from '#metrics';
 import type { SwitchReport } from './switch-report.ts';
 
-const ownMetrics = { ...switchMetrics, ...processMetrics };
+const metricDefinitions = { ...switchMetrics, ...processMetrics };
 
-export type SwitchMetrics = Metrics<typeof ownMetrics>;
+export type SwitchMetrics = Metrics<typeof metricDefinitions>;
 
 /** @param read called once for each scrape. It returns undefined if there is no report yet. */
 export function createSwitchMetrics(
   read: () => Promise<SwitchReport | undefined>,
   resyncWrites: () => number | undefined,
 ): SwitchMetrics {
-  const metrics = new Metrics(ownMetrics);
+  const metrics = new Metrics(metricDefinitions);
   let report: SwitchReport | undefined;
   metrics.beforeScrape(async () => {
     report = await read();

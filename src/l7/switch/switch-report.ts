@@ -9,7 +9,7 @@ import {
 } from '#runtime';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import {
-  addBackends,
+  addBackendCounters,
   storedBackendCounters,
   storedListenerCounters,
   type BackendCounters,
@@ -81,24 +81,27 @@ export function formatSwitchProblem({ location, object, message }: SwitchProblem
 }
 
 /** Joins the counters of HAProxy with the names of what they count. */
-export function nameCounters(
+export function attachNamesToCounters(
   { configuration, allocations }: Pick<DesiredSwitchState, 'configuration' | 'allocations'>,
   counters: Counters,
 ): Pick<SwitchReport, 'listeners' | 'backends'> {
   const byName = new Map<string, SwitchReport['backends'][number]>();
   for (const [index, { name, slots, weights }] of allocations.entries()) {
-    const counted = counters.backends.get(index + 1);
-    if (!name || counted === undefined) continue;
+    const backendCounters = counters.backends.get(index + 1);
+    if (!name || backendCounters === undefined) continue;
     const servers = slots.flatMap((server) =>
       server === undefined ? [] : [[server, weights?.[server] ?? 1]],
     );
     const backend = {
       name,
       ...(weights === undefined ? {} : { weights: Object.fromEntries(servers) }),
-      ...counted,
+      ...backendCounters,
     };
-    const known = byName.get(name);
-    byName.set(name, known === undefined ? backend : { ...backend, ...addBackends(known, backend) });
+    const sameName = byName.get(name);
+    byName.set(
+      name,
+      sameName === undefined ? backend : { ...backend, ...addBackendCounters(sameName, backend) },
+    );
   }
   return {
     listeners: configuration.listeners.flatMap(({ name, binds }, index) => {
@@ -186,7 +189,7 @@ export const reportFormat: StoredFormat<SwitchReport> = {
 };
 
 /** Corrects a stored report whose HAProxy has exited or stopped since. */
-export function confirmServing(report: SwitchReport): SwitchReport {
+export function correctIfHaproxyGone(report: SwitchReport): SwitchReport {
   const isGone = ['Exited', 'Stopped'].includes(readProcessState(report.haproxyPid));
   return report.haproxyPid !== undefined && isGone ? { ...report, isServing: false } : report;
 }
@@ -202,10 +205,13 @@ export function writeReport(stateDirectory: string, report: SwitchReport): void 
   writeFileAtomically(fileOf(stateDirectory), `${document}\n`, { sync: false });
 }
 
-/** The result has no value if no L7 switch uses this state directory. */
+/**
+ * Reads the status file of an L7 switch. The result has no value if no L7 switch uses this state directory. The option
+ * says whether a file that cannot be used is renamed to `NAME.unreadable`.
+ */
 export function readReport(
   stateDirectory: string,
-  { keepAside } = { keepAside: false },
+  { renamesUnreadable } = { renamesUnreadable: false },
 ): StoredFile<SwitchReport> {
-  return readStoredFile(fileOf(stateDirectory), reportFormat, { renamesUnreadable: keepAside });
+  return readStoredFile(fileOf(stateDirectory), reportFormat, { renamesUnreadable });
 }

@@ -11,7 +11,7 @@ import { RecentResponses } from './recent-responses.ts';
 import {
   describeReachedLimits,
   formatSwitchProblem,
-  nameCounters,
+  attachNamesToCounters,
   sumLimitedByRoute,
   readReport,
   writeReport,
@@ -34,22 +34,22 @@ const writeIntervalMs = 10_000;
 export class SwitchReporter {
   readonly #options: SwitchReporterOptions;
   readonly #changes = { Live: 0, Reload: 0, Start: 0 };
-  readonly #recent = new RecentResponses();
+  readonly #recentResponses = new RecentResponses();
   #desired: DesiredSwitchState | undefined;
   /** Whether HAProxy has had all routes at least once. After that, it can lack only later changes. */
   #hasServed = false;
   #problems: readonly SwitchProblem[] = [];
   /** The messages of the last `update` about reached connection limits and failed actions. */
   #runtimeProblems: readonly string[] = [];
-  #logged = new Set<string>();
-  #last: SwitchReport | undefined;
+  #loggedProblems = new Set<string>();
+  #lastReport: SwitchReport | undefined;
   #writtenMs = Number.NEGATIVE_INFINITY;
-  #isFailing = false;
+  #isWriteFailing = false;
 
   constructor(options: SwitchReporterOptions) {
     this.#options = options;
-    // The file is read only to keep a damaged or newer one from being overwritten.
-    const { problem } = readReport(options.stateDirectory, { keepAside: true });
+    // The file is read only so that a damaged or newer one is renamed, and not overwritten.
+    const { problem } = readReport(options.stateDirectory, { renamesUnreadable: true });
     if (problem !== undefined) warnUnusable(options.logger, problem);
   }
 
@@ -64,9 +64,11 @@ export class SwitchReporter {
     return this.update();
   }
 
+  /** Counts a change to HAProxy. `Nothing` and `Later` (postponed) mean that it has not changed. */
   noteChange(change: SwitchChange): void {
     if (change !== 'Nothing' && change !== 'Later') this.#changes[change]++;
-    if (change === 'Reload' || change === 'Start') this.#recent.reset(this.#options.clock.monotonicMs());
+    if (change === 'Reload' || change === 'Start')
+      this.#recentResponses.reset(this.#options.clock.monotonicMs());
   }
 
   /**
@@ -107,7 +109,9 @@ export class SwitchReporter {
       updatedAt: new Date(clock.wallMs()).toISOString(),
       isServing: this.isServing,
       haproxyPid: reconciler.process.pid,
-      ...(counters === undefined ? { listeners: [], backends: [] } : nameCounters(desired, counters)),
+      ...(counters === undefined
+        ? { listeners: [], backends: [] }
+        : attachNamesToCounters(desired, counters)),
       ...(rejections && { limited: sumLimitedByRoute(desired, rejections) }),
       changes: { ...this.#changes },
       oldWorkers,
@@ -123,7 +127,9 @@ export class SwitchReporter {
   /** Returns the recent responses by the name of the listener or backend. */
   async readResponses(): Promise<ReadonlyMap<string, Responses>> {
     const report = await this.read();
-    return report === undefined ? new Map() : this.#recent.until(report, this.#options.clock.monotonicMs());
+    return report === undefined
+      ? new Map()
+      : this.#recentResponses.countRecent(report, this.#options.clock.monotonicMs());
   }
 
   /** Called once a second. */
@@ -138,20 +144,20 @@ export class SwitchReporter {
       this.#desired?.configuration.listeners.map(({ name, maxConnections }) => [name, maxConnections]),
     );
     this.#runtimeProblems = [
-      ...describeReachedLimits(report, this.#last, limits),
+      ...describeReachedLimits(report, this.#lastReport, limits),
       ...switchLimitMessages,
       ...retrySaving(stateDirectory),
       ...(watchdog.failure === undefined ? [] : [formatErrorForUser(watchdog.failure)]),
     ];
-    this.#last = report;
-    this.#recent.add(report, this.#writtenMs);
+    this.#lastReport = report;
+    this.#recentResponses.add(report, this.#writtenMs);
     this.#log();
     try {
       writeReport(stateDirectory, { ...report, ...this.#listProblems() });
-      this.#isFailing = false;
+      this.#isWriteFailing = false;
     } catch (error) {
-      if (!this.#isFailing) logger.warn('the status was not saved', { error });
-      this.#isFailing = true;
+      if (!this.#isWriteFailing) logger.warn('the status was not saved', { error });
+      this.#isWriteFailing = true;
     }
   }
 
@@ -176,8 +182,8 @@ export class SwitchReporter {
 
   #log(): void {
     const { problems } = this.#listProblems();
-    for (const text of problems) if (!this.#logged.has(text)) this.#options.logger.error(text);
-    this.#logged = new Set(problems);
+    for (const text of problems) if (!this.#loggedProblems.has(text)) this.#options.logger.error(text);
+    this.#loggedProblems = new Set(problems);
   }
 }
 

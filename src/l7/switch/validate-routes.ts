@@ -40,21 +40,23 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
       backendRefs.map(objectKey),
     ),
   );
-  const unused = resources.realServers.filter(
+  const unusedServers = resources.realServers.filter(
     ({ metadata, spec }) => spec.virtualServiceRef === undefined && !usedBackends.has(objectKey(metadata)),
   );
-  const policies = new Set(
+  const usedPolicies = new Set(
     [...gateways.values(), ...gatewayClasses.values()].map(({ namespace, parametersRef: ref }) =>
       objectKey({ namespace: ref?.namespace ?? namespace, name: ref?.name ?? '' }),
     ),
   );
   const unusedPolicies = resources.balancingPolicies.filter(
-    ({ metadata }) => !policies.has(objectKey(metadata)),
+    ({ metadata }) => !usedPolicies.has(objectKey(metadata)),
   );
   return [
     ...rejections,
     ...findShadowProblems(records),
-    ...unused.map(warnOfUnused('It has no virtualServiceRef, and no route names it, so it is unused.')),
+    ...unusedServers.map(
+      warnOfUnused('It has no virtualServiceRef, and no route names it, so it is unused.'),
+    ),
     ...unusedPolicies.map(
       warnOfUnused(
         'No Gateway names it, so it is unused. For a VirtualService alone, write its fields there.',

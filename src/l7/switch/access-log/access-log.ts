@@ -21,8 +21,9 @@ export interface AccessLogOptions {
 const maxEarlierRules = 1000;
 const windowMs = 10_000;
 /**
- * How many errors are logged per window: for each reason and route, and in total. Floods, such as a scanner's 404s,
- * must not hide the errors of other routes, so the first error of each reason and route is logged up to a higher total.
+ * How many errors are logged per window: for each pair of reason and route (`perKind`), and in total. Floods, such as a
+ * scanner's 404s, must not hide the errors of other routes, so the first error of each pair is logged up to a higher
+ * total (`totalWithFirsts`).
  */
 const logLimits = { perKind: 20, total: 200, totalWithFirsts: 2000 };
 /** Lines wait here while a reconcile blocks this process. The kernel caps it at net.core.rmem_max. */
@@ -43,10 +44,10 @@ export class AccessLog {
   readonly #earlierRules = new Map<string, RuleName>();
   /** The errors of this window by reason and route. */
   readonly #counts = new Map<string, number>();
-  #logged = 0;
-  #omitted: Record<string, number> = {};
-  #dropped = 0;
-  #cancel: (() => void) | undefined;
+  #loggedCount = 0;
+  #omittedByReason: Record<string, number> = {};
+  #droppedDatagrams = 0;
+  #cancelWindowTimer: (() => void) | undefined;
 
   /** Returns undefined if there is no loopback interface. Requests are served without a log then. */
   static async open(options: AccessLogOptions): Promise<AccessLog | undefined> {
@@ -78,6 +79,7 @@ export class AccessLog {
     return { port: this.#socket.address().port, hasAll: this.#options.accessLogger !== undefined };
   }
 
+  /** Sets the names for the numbers and tags in HAProxy's lines. A tag is the short identifier of a rule. */
   setNames({ configuration, allocations, rules }: LogNames): void {
     const last = this.#names?.rules;
     if (last !== rules)
@@ -90,7 +92,7 @@ export class AccessLog {
   }
 
   close(): void {
-    this.#cancel?.();
+    this.#cancelWindowTimer?.();
     this.#endWindow();
     this.#socket.close();
   }
@@ -98,7 +100,7 @@ export class AccessLog {
   #write(entry: AccessEntry): void {
     const { accessLogger, logger, timers } = this.#options;
     const { reason } = entry;
-    this.#cancel ??= timers.after(windowMs, () => this.#endWindow());
+    this.#cancelWindowTimer ??= timers.after(windowMs, () => this.#endWindow());
     accessLogger?.info('request', entry);
     if (accessLogger !== undefined || !isError(reason)) return;
     const kind = `${reason} ${entry['route']}`;
@@ -106,22 +108,29 @@ export class AccessLog {
     this.#counts.set(kind, count);
     if (
       count <= logLimits.perKind &&
-      this.#logged < (count === 1 ? logLimits.totalWithFirsts : logLimits.total)
+      this.#loggedCount < (count === 1 ? logLimits.totalWithFirsts : logLimits.total)
     ) {
-      this.#logged++;
+      this.#loggedCount++;
       logger.warn('a request failed', entry);
-    } else this.#omitted[reason] = (this.#omitted[reason] ?? 0) + 1;
+    } else this.#omittedByReason[reason] = (this.#omittedByReason[reason] ?? 0) + 1;
   }
 
   #endWindow(): void {
     const { logger } = this.#options;
-    if (Object.keys(this.#omitted).length > 0)
-      logger.warn('more requests failed than were logged', this.#omitted);
+    if (Object.keys(this.#omittedByReason).length > 0)
+      logger.warn('more requests failed than were logged', this.#omittedByReason);
     const dropped = readDrops(this.#socket.address().port);
-    if (dropped > this.#dropped)
-      logger.warn('requests came faster than they could be logged', { lost: dropped - this.#dropped });
+    if (dropped > this.#droppedDatagrams)
+      logger.warn('requests came faster than they could be logged', {
+        lost: dropped - this.#droppedDatagrams,
+      });
     this.#counts.clear();
-    [this.#logged, this.#omitted, this.#dropped, this.#cancel] = [0, {}, dropped, undefined];
+    [this.#loggedCount, this.#omittedByReason, this.#droppedDatagrams, this.#cancelWindowTimer] = [
+      0,
+      {},
+      dropped,
+      undefined,
+    ];
   }
 }
 

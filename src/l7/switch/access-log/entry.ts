@@ -27,10 +27,12 @@ export function describeRequest(
   const backend = line.backend?.startsWith('b')
     ? names?.allocations[Number(line.backend.slice(1)) - 1]
     : undefined;
+  // A backend with an empty name hands connections over to another listener.
   if (backend?.name === '') return undefined;
   // The target has the form `BACKEND@TAG@TENANT`, where the tag identifies the rule.
   const tag = line.target?.split('@')[1] ?? '';
   const rule = names?.rules.get(tag) ?? earlierRules?.get(tag);
+  // These are the configuration lines of the backend section, which show what it does with a request.
   const { lines = [] } = backend ?? {};
   const cause = findCause(line, {
     ownResponse: / string "(.*)\\n"$/.exec(lines.at(-1) ?? '')?.[1],

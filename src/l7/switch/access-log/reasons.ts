@@ -1,10 +1,10 @@
 import type { LogLine } from '../configuration/log-format.ts';
-import { fullMark } from '../configuration/open-requests.ts';
+import { backendFullMark } from '../configuration/open-requests.ts';
 import { limitMarks } from '../configuration/request-limits.ts';
 
 /** Why the L7 switch has responded itself, or a request has not ended well. docs/http/access-log.md lists them. */
 export type Reason =
-  | (typeof byTermination)[keyof typeof byTermination]
+  | (typeof reasonsByTermination)[keyof typeof reasonsByTermination]
   | 'NoRoute'
   | 'MisdirectedRequest'
   | 'InvalidRequest'
@@ -22,7 +22,7 @@ export type Reason =
   | 'InternalError';
 
 /** HAProxy's termination state: who ended the stream, and in which phase (configuration manual, section 8.5). */
-const byTermination = {
+const reasonsByTermination = {
   SC: 'ConnectionRefused',
   sC: 'ConnectTimeout',
   PH: 'InvalidResponse',
@@ -51,6 +51,7 @@ interface BackendFacts {
   readonly ownResponse: string | undefined;
   /** Whether the backend asks an authorization server. */
   readonly hasAuth: boolean;
+  /** Whether the backend responds itself because all its servers are drained. */
   readonly isDrained: boolean;
 }
 
@@ -65,6 +66,7 @@ export function findCause(
   // The target is the backend that routing chose. A rule that rejects the request appends a mark to it.
   if (line.target?.endsWith(limitMarks.bodySize) === true) return { reason: 'BodyTooLarge' };
   if (line.target?.endsWith(limitMarks.rate) === true) return { reason: 'RateLimited' };
+  // `L` means that HAProxy has responded itself.
   if (termination.startsWith('L')) {
     if (status < 500) return { reason: 'Filter' };
     if (hasAuth) return { reason: 'AuthorizationFailed' };
@@ -82,13 +84,15 @@ export function findCause(
       !detail.includes('SSL') || /^Connection |^SSL handshake failure$|unexpected eof/.test(detail);
     return hasLeft ? { reason: 'ClientClosed' } : { reason: 'ClientTLSFailed', detail };
   }
+  // `PR`: a rule has denied the request. `SC`: the connection to a server has failed, or there was no server
+  // (`<NOSRV>`).
   if (termination === 'PR') return { reason: findRejection(line) };
   if (termination === 'SC' && slot === '<NOSRV>') return { reason: 'NoReadyServer' };
   // A refused connection to a TLS server is a "Connection error during SSL handshake".
   if (termination === 'SC' && serverError.includes('SSL') && !serverError.startsWith('Connection error'))
     return { reason: 'ServerTLSFailed', detail: describeTlsError(serverError, line.serverTlsError) };
-  const known: Readonly<Record<string, Reason>> = byTermination;
-  return { reason: known[termination] ?? known[termination.charAt(0)] ?? 'InternalError' };
+  const reasons: Readonly<Record<string, Reason>> = reasonsByTermination;
+  return { reason: reasons[termination] ?? reasons[termination.charAt(0)] ?? 'InternalError' };
 }
 
 /** @param openSslError such as `error:0A0000C1:SSL routines::no shared cipher` */
@@ -100,7 +104,8 @@ function describeTlsError(haproxyError: string, openSslError: string | undefined
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';
-  if (status === '503' || target?.endsWith(fullMark) === true) return 'TooManyOpenRequests';
+  // `backendFullMark` is appended to the target by the rule that limits the number of open requests.
+  if (status === '503' || target?.endsWith(backendFullMark) === true) return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';
   return target?.startsWith('b') ? 'InvalidBackend' : 'NoRoute';

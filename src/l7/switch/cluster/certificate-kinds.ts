@@ -40,10 +40,10 @@ export const passwordSecrets: CertificateKind<Passwords> = {
   parse: (object) => readPasswords(readSecretEntries(object)),
 };
 
-const entry = 'ca.crt';
+const caCertificateEntry = 'ca.crt';
 
 function parseCaCertificates({ data }: KubeObject): { readonly pem: string } | string {
-  const text = fieldsOf(data)[entry];
+  const text = fieldsOf(data)[caCertificateEntry];
   const reading = readCaCertificates(typeof text === 'string' ? text : '');
-  return reading.ok ? { pem: reading.pem } : `its entry ${entry} ${reading.why}`;
+  return reading.ok ? { pem: reading.pem } : `its entry ${caCertificateEntry} ${reading.why}`;
 }

@@ -3,10 +3,10 @@ import { parseObjectKey } from '#base';
 import { lastGoodSentence, describeMissing, type ClusterConnection } from '#cluster';
 import { isKubeError, type KubeObject, type ResourceType } from '#kube';
 
-/** A kind of object with certificates. */
+/** How to read one kind of Secret or ConfigMap, which holds certificates or passwords. */
 export interface CertificateKind<Content> {
   readonly type: ResourceType;
-  /** Returns the certificates of an object, or the reason why it has none. */
+  /** Returns the content of an object, or the reason why it has none that is usable. */
   readonly parse: (object: KubeObject) => Content | string;
   /** Whether the last good content stays in use after a bad edit. */
   readonly keepsLastGood: boolean;
@@ -16,7 +16,7 @@ export interface CertificateReaderOptions<Content> {
   readonly kind: CertificateKind<Content>;
   readonly connection: Pick<ClusterConnection, 'client' | 'timers' | 'random'>;
   /** Returns what an earlier process served, for an object that is unusable at its first read. */
-  readonly recall?: (key: string) => Content | undefined;
+  readonly readLastServed?: (key: string) => Content | undefined;
   /** Called when a certificate is added, changed or removed, or when its problem changes. */
   readonly onChange: () => void;
 }
@@ -38,10 +38,10 @@ const retryMs = 5000;
 /**
  * The refresh interval is at least this long per object, so that thousands of Secrets do not overload the API server.
  */
-const paceMs = 50;
+const intervalPerObjectMs = 50;
 
 /**
- * Reads the Secrets of Gateways and Ingresses, or the ConfigMaps of BackendTLSPolicies. It gets each by name, without
+ * Reads the Secrets of Gateways and Ingresses, or the ConfigMaps with CA certificates. It gets each by name, without
  * list or watch, so that a namespace has to grant only `get`. Keys stay in the memory of this process and of HAProxy.
  * An object that is briefly deleted stays in use, but one that we may no longer read does not.
  */
@@ -58,7 +58,7 @@ export class CertificateReader<Content extends object> {
    * Sets the objects that are read and refreshed.
    * @param keys all objects that are in use, as `namespace/name`
    */
-  want(keys: ReadonlySet<string>): void {
+  setKeys(keys: ReadonlySet<string>): void {
     for (const [key, { cancel }] of this.#objects)
       if (!keys.has(key)) {
         cancel();
@@ -100,7 +100,7 @@ export class CertificateReader<Content extends object> {
 
   close(): void {
     this.#isClosed = true;
-    this.want(new Set());
+    this.setKeys(new Set());
   }
 
   #schedule(key: string, state: ObjectState<Content>, delayMs: number): void {
@@ -111,7 +111,7 @@ export class CertificateReader<Content extends object> {
   }
 
   async #read(key: string, state: ObjectState<Content>): Promise<void> {
-    const { connection, kind, recall, onChange } = this.#options;
+    const { connection, kind, readLastServed, onChange } = this.#options;
     const before = { ...state };
     const name = `${kind.type.kind} ${key}`;
     try {
@@ -119,13 +119,17 @@ export class CertificateReader<Content extends object> {
         timeoutMs: requestTimeoutMs,
       });
       const parsed = kind.parse(object);
-      if (typeof parsed === 'string' && state.problem === undefined) state.content = recall?.(key);
+      if (typeof parsed === 'string' && state.problem === undefined) state.content = readLastServed?.(key);
       recordContent(state, parsed, { name, keepsLast: kind.keepsLastGood });
     } catch (error) {
       recordReadError(state, { name, key }, error);
     }
     const isFine = state.problem === '' && !state.isMissing;
-    this.#schedule(key, state, Math.max(isFine ? refreshMs : retryMs, this.#objects.size * paceMs));
+    this.#schedule(
+      key,
+      state,
+      Math.max(isFine ? refreshMs : retryMs, this.#objects.size * intervalPerObjectMs),
+    );
     const hasChanged = !isDeepStrictEqual(state.content, before.content) || state.problem !== before.problem;
     if (hasChanged && this.#objects.get(key) === state) onChange();
   }
@@ -143,8 +147,8 @@ function recordContent<Content>(
     return;
   }
   if (!keepsLast) state.content = undefined;
-  const last = state.content === undefined ? '' : ` ${lastGoodSentence}`;
-  state.problem = `${name}: ${parsed}.${last}`;
+  const lastGoodNote = state.content === undefined ? '' : ` ${lastGoodSentence}`;
+  state.problem = `${name}: ${parsed}.${lastGoodNote}`;
 }
 
 function recordReadError(

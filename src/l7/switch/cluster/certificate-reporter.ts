@@ -22,8 +22,8 @@ const requestTimeoutMs = 5000;
 /** Reports unusable certificates to the controller. All L7 switches see the same problems and write one ConfigMap. */
 export class CertificateReporter {
   readonly #options: CertificateReporterOptions;
-  #desired = '';
-  #written = '';
+  #desiredPatch = '';
+  #writtenPatch = '';
   #writtenMs = Number.NEGATIVE_INFINITY;
   #isFailing = false;
   #writing: Promise<void> | undefined;
@@ -34,7 +34,7 @@ export class CertificateReporter {
 
   /** Called after each reconcile. Does not wait for the API server. */
   publish(report: CertificateReport): void {
-    this.#desired = JSON.stringify({ data: formatCertificateReport(report) });
+    this.#desiredPatch = JSON.stringify({ data: formatCertificateReport(report) });
     this.#writing ??= this.#write().finally(() => (this.#writing = undefined));
   }
 
@@ -45,8 +45,8 @@ export class CertificateReporter {
   async #write(): Promise<void> {
     const { connection, namespace, logger } = this.#options;
     const { client, clock } = connection;
-    while (this.#desired !== this.#written || clock.monotonicMs() - this.#writtenMs >= repeatMs) {
-      const text = this.#desired;
+    while (this.#desiredPatch !== this.#writtenPatch || clock.monotonicMs() - this.#writtenMs >= repeatMs) {
+      const text = this.#desiredPatch;
       const name = { namespace, name: certificateReportName };
       try {
         await client.mergePatch(configMapType, name, JSON.parse(text), { timeoutMs: requestTimeoutMs });
@@ -58,7 +58,7 @@ export class CertificateReporter {
         return;
       }
       this.#isFailing = false;
-      this.#written = text;
+      this.#writtenPatch = text;
       this.#writtenMs = clock.monotonicMs();
     }
   }

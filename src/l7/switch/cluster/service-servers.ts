@@ -27,22 +27,22 @@ export function findServers(
   rules: ServerRules,
 ): readonly Endpoint[] {
   const ranked = rules.lookups.slicesOf(objectKey({ namespace, name })).flatMap(({ ports, endpoints }) => {
-    const port = ports.find((each) => each.name === portName && each.protocol === 'TCP')?.port;
+    const port = ports.find((slicePort) => slicePort.name === portName && slicePort.protocol === 'TCP')?.port;
     if (port === undefined) return [];
     return endpoints.flatMap((endpoint) => rankEndpoint(endpoint, { namespace, port }, rules) ?? []);
   });
-  const best = ranked.reduce((lowest, { rank }) => Math.min(lowest, rank), Infinity);
+  const bestRank = ranked.reduce((lowest, { rank }) => Math.min(lowest, rank), Infinity);
   // A dual-stack pod must count as one server, so only one family is used, and IPv4 is preferred.
   const [family] = ranked
-    .filter(({ rank }) => rank === best)
+    .filter(({ rank }) => rank === bestRank)
     .map(({ ip }) => ipFamily(ip))
     .toSorted();
   const servers = ranked
     .filter(({ ip }) => ipFamily(ip) === family)
     .map(({ rank, ...server }) => ({
       ...server,
-      isLeaving: rank > best,
-      ...(best > 0 && { isLastResort: true }),
+      isLeaving: rank > bestRank,
+      ...(bestRank > 0 && { isLastResort: true }),
     }));
   // Two slices may list the same pod for a moment.
   return [...new Map(servers.map((server) => [`${server.ip} ${server.port}`, server])).values()];
@@ -55,7 +55,7 @@ function rankEndpoint(
 ): (Omit<Endpoint, 'isLeaving'> & { readonly rank: number }) | undefined {
   const { address } = endpoint;
   const pod = confirmPod(endpoint, namespace, lookups);
-  // The slice claims a pod that the pod's own record does not confirm.
+  // The slice claims a pod that the pod's own record does not confirm; `why` gives the cause.
   if (pod !== undefined && 'why' in pod) return undefined;
   const candidate = { address, namespace, isPod: pod !== undefined, ports: [{ port, endPort: port }] };
   if (policy.rejectionOf(candidate, lookups) !== undefined) return undefined;

@@ -116,7 +116,7 @@ export class SessionSecrets {
       encoded === undefined
         ? undefined
         : decodeDocument(sessionSecretsFormat, Buffer.from(encoded, 'base64').toString());
-    const known = decoded?.ok === true ? decoded.value : undefined;
+    const storedSecrets = decoded?.ok === true ? decoded.value : undefined;
     if (decoded?.ok === false) {
       const problem = `${secretsEntry} in Secret ${namespace}/${sessionSecretName} ${decoded.reason}. ${sessionSecretsFormat.fallback}`;
       if (decoded.isNewer) {
@@ -133,8 +133,9 @@ export class SessionSecrets {
     const nowMs = clock.wallMs();
     // The distance counts in both directions, so that a time from a clock that was far ahead cannot stop renewals for
     // years.
-    if (known !== undefined && Math.abs(nowMs - known.renewedMs) < lifetimeMs) return known.secrets;
-    const renewed = renew(known, nowMs);
+    if (storedSecrets !== undefined && Math.abs(nowMs - storedSecrets.renewedMs) < lifetimeMs)
+      return storedSecrets.secrets;
+    const renewed = renew(storedSecrets, nowMs);
     const { resourceVersion } = object.metadata;
     const text = JSON.stringify({ schemaVersion: sessionSecretsFormat.version, ...renewed });
     // A damaged entry may contain secrets, which must not outlive their lifetime. Null removes it.
@@ -147,9 +148,9 @@ export class SessionSecrets {
   }
 }
 
-function renew(known: StoredSecrets | undefined, nowMs: number): StoredSecrets {
-  const make = () => randomBytes(32).toString('base64');
-  const kept = known?.secrets.slice(1) ?? [];
-  const made = Array.from({ length: sessionKeyCount - kept.length }, make);
-  return { secrets: [...kept, ...made], renewedMs: nowMs };
+function renew(previous: StoredSecrets | undefined, nowMs: number): StoredSecrets {
+  const generateSecret = () => randomBytes(32).toString('base64');
+  const kept = previous?.secrets.slice(1) ?? [];
+  const generated = Array.from({ length: sessionKeyCount - kept.length }, generateSecret);
+  return { secrets: [...kept, ...generated], renewedMs: nowMs };
 }

@@ -61,7 +61,7 @@ import type { ResourceType } from '#kube';
 /** The kinds that an L7 switch watches. It writes none of them. */
 export type SwitchKinds = Readonly<ReturnType<typeof watchSwitchKinds>>;
 
-const indexes = {
+const routeIndexes = {
   gateway: ({ parentRefs }: HttpRoute | TlsRoute) => keysOf(parentRefs),
   service: ({ backendRefs }: HttpRoute | TlsRoute) => keysOf(backendRefs),
 };
@@ -76,66 +76,84 @@ export function watchSwitchKinds(
     quotas,
   }: { readonly hasIngresses?: boolean | undefined; readonly quotas?: Quotas | undefined } = {},
 ) {
-  const basics = (type: ResourceType) => ({ connection, type, logger });
+  const watchOptions = (type: ResourceType) => ({ connection, type, logger });
   /** The Gateway API may be installed later, and ServiceCIDRs need Kubernetes 1.33. */
-  const optional = (type: ResourceType) => ({ ...basics(type), isOptional: true });
+  const optionalWatchOptions = (type: ResourceType) => ({ ...watchOptions(type), isOptional: true });
   return {
-    gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
+    gatewayClasses: watchKind({ ...optionalWatchOptions(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
-      ...optional(gatewayType),
+      ...optionalWatchOptions(gatewayType),
       parse: (object): GatewayRecord => ({ ...parseGateway(object), quotas }),
       indexes: { namespace: ({ namespace }: GatewayRecord) => [namespace] },
     }),
     listenerSets: watchKind({
-      ...optional(listenerSetType),
+      ...optionalWatchOptions(listenerSetType),
       mayBeDenied: true,
       parse: parseListenerSet,
       indexes: listenerSetIndexes,
     }),
-    httpRoutes: watchKind({ ...optional(httpRouteType), parse: parseHttpRoute, indexes }),
-    grpcRoutes: watchKind({ ...optional(grpcRouteType), parse: parseGrpcRoute, indexes }),
+    httpRoutes: watchKind({
+      ...optionalWatchOptions(httpRouteType),
+      parse: parseHttpRoute,
+      indexes: routeIndexes,
+    }),
+    grpcRoutes: watchKind({
+      ...optionalWatchOptions(grpcRouteType),
+      parse: parseGrpcRoute,
+      indexes: routeIndexes,
+    }),
     backendTlsPolicies: watchKind({
-      ...optional(backendTlsPolicyType),
+      ...optionalWatchOptions(backendTlsPolicyType),
       parse: parseBackendTlsPolicy,
       indexes: { service: servicesOfPolicy },
     }),
-    tlsRoutes: watchKind({ ...optional(tlsRouteType), parse: parseTlsRoute, indexes }),
+    tlsRoutes: watchKind({
+      ...optionalWatchOptions(tlsRouteType),
+      parse: parseTlsRoute,
+      indexes: routeIndexes,
+    }),
     ...(hasIngresses && {
-      ingressClasses: watchKind({ ...basics(ingressClassType), parse: parseIngressClass }),
-      ingresses: watchKind({ ...basics(ingressType), parse: parseIngress, indexes: ingressIndexes }),
+      ingressClasses: watchKind({ ...watchOptions(ingressClassType), parse: parseIngressClass }),
+      ingresses: watchKind({ ...watchOptions(ingressType), parse: parseIngress, indexes: ingressIndexes }),
     }),
     referenceGrants: watchKind({
-      ...optional(referenceGrantType),
+      ...optionalWatchOptions(referenceGrantType),
       parse: parseReferenceGrant,
       indexes: { namespace: (grant: ReferenceGrantRecord) => [grant.namespace] },
     }),
-    services: watchKind({ ...basics(serviceType), parse: parseServicePorts }),
+    services: watchKind({ ...watchOptions(serviceType), parse: parseServicePorts }),
     endpointSlices: watchKind({
-      ...basics(endpointSliceType),
+      ...watchOptions(endpointSliceType),
       parse: parseEndpointSlice,
       indexes: endpointSliceIndexes,
     }),
     /** Pods confirm that an endpoint is the pod that its slice claims. */
     pods: watchKind({
-      ...basics(podType),
+      ...watchOptions(podType),
       ...livePodSelector,
       parse: podParser(),
       indexes: { address: podIndexes.address },
     }),
-    /** For drains. This and the next two kinds also have the cluster's addresses, which no tenant may route to. */
-    nodes: watchKind({ ...basics(nodeType), parse: parseNode }),
-    serviceCidrs: watchKind({ ...optional(serviceCidrType), parse: parseServiceCidr }),
+    /**
+     * Nodes tell which pods must drain. This and the next two kinds also have the cluster's addresses, which no tenant
+     * may route to.
+     */
+    nodes: watchKind({ ...watchOptions(nodeType), parse: parseNode }),
+    serviceCidrs: watchKind({ ...optionalWatchOptions(serviceCidrType), parse: parseServiceCidr }),
     apiServerSlices: watchKind({
-      ...basics(endpointSliceType),
+      ...watchOptions(endpointSliceType),
       ...apiServerSliceSelector,
       parse: parseApiServerSlice,
     }),
-    namespaces: watchKind({ ...basics(namespaceType), parse: parseNamespace }),
-    addressPools: watchKind({ ...basics(addressPoolType), parse: parserOf('AddressPool') }),
-    balancingPolicies: watchKind({ ...basics(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
+    namespaces: watchKind({ ...watchOptions(namespaceType), parse: parseNamespace }),
+    addressPools: watchKind({ ...watchOptions(addressPoolType), parse: parserOf('AddressPool') }),
+    balancingPolicies: watchKind({
+      ...watchOptions(balancingPolicyType),
+      parse: parserOf('BalancingPolicy'),
+    }),
     /** The Services through which the controller assigns each Gateway its ports on the L7 switches. */
     switchServices: watchKind({
-      ...basics(serviceType),
+      ...watchOptions(serviceType),
       ...switchServiceSelector(namespace),
       parse: parseSwitchService,
     }),
@@ -195,7 +213,7 @@ export function followSwitchKinds(
   };
   const onSlice = (slice: EndpointSliceRecord | undefined): void =>
     slice && onService(objectKey({ namespace: slice.namespace, name: slice.serviceName ?? '' }));
-  const unsubscribe = [
+  const unsubscribers = [
     ...[httpRoutes, grpcRoutes, tlsRoutes].map((kind) =>
       follow<HttpRoute | TlsRoute>(kind, (before, after) => listener.onRoute(before, after)),
     ),
@@ -226,6 +244,7 @@ export function followSwitchKinds(
     }),
     ...(ingresses === undefined ? [] : [ingresses]).map((kind) =>
       follow(kind, (before, after) => {
+        // The addresses in the status of an Ingress do not affect the translation.
         const [oldView, newView] = [before, after].map((ingress) => ingress && { ...ingress, addresses: [] });
         if (!isEqualJson(oldView, newView)) listener.onOther();
       }),
@@ -233,7 +252,7 @@ export function followSwitchKinds(
     ...Object.values(others).map(({ store }) => store.subscribe(() => listener.onOther())),
   ];
   return () => {
-    for (const end of unsubscribe) end();
+    for (const stop of unsubscribers) stop();
   };
 }
 

@@ -9,7 +9,7 @@ import {
   type SwitchServiceRecord,
 } from '#cluster';
 import {
-  findOwnCertificateRef,
+  findBackendClientCertificate,
   findSnatRemedy,
   isIngressRoute,
   listPasswordSecrets,
@@ -96,16 +96,17 @@ export function translateCluster(
 
 /**
  * Returns advice on how to end SNAT, or undefined if the L7 switches see the client addresses of a Gateway. The
- * Gateway's annotation is not enough for that: its Service must also report that the directors have ended SNAT.
+ * Gateway's annotation is not enough for that: its Service must also report, by `keepsClients`, that the directors have
+ * ended SNAT.
  */
 export function snatRemedyOf(
   gateway: GatewayRecord,
   { addressPools, switchServices }: Pick<ClusterObjects, 'addressPools' | 'switchServices'>,
 ): string | undefined {
   const key = objectKey(gateway);
-  const hasEnded = switchServices.some((service) => service.keepsClients && service.gateway === key);
+  const hasSnatEnded = switchServices.some((service) => service.keepsClients && service.gateway === key);
   return findSnatRemedy(
-    hasEnded ? gateway : { annotations: {} },
+    hasSnatEnded ? gateway : { annotations: {} },
     clientPreservingMethod(gateway, addressPools),
   );
 }
@@ -116,13 +117,16 @@ export function findSecrets(objects: ClusterObjects): ReadonlySet<string> {
   return new Set(
     listSecrets(objects).flatMap(({ gateway, listener, secrets }) => [
       ...secrets,
-      ...[findOwnCertificateRef(gateway, objects)].filter((ref) => typeof ref === 'string'),
+      ...[findBackendClientCertificate(gateway, objects)].filter((ref) => typeof ref === 'string'),
       ...ingressSecretsOf(gateway, listener, withLabels).keys(),
     ]),
   );
 }
 
-/** The Secrets for basic authentication, as `namespace/name`, within and beyond the limit of each namespace. */
+/**
+ * The Secrets for basic authentication, as `namespace/name`: those within the limit of each namespace (`wanted`), and
+ * those beyond it (`surplus`).
+ */
 export function findPasswordSecrets(
   objects: ClusterObjects,
 ): Readonly<Record<'wanted' | 'surplus', readonly string[]>> {
@@ -177,16 +181,17 @@ function listSecrets(
 function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]): readonly BoundPort[] {
   return [...mapSwitchPorts(objects.switchServices)]
     .toSorted(([a], [b]) => a - b)
-    .flatMap(([ownPort, { gateway: key, port }]) => {
+    .flatMap(([switchPort, { gateway: key, port }]) => {
       const gateway = objects.gateway(key);
       if (gateway === undefined || !hasOurClass(gateway, objects)) return [];
       return {
         name: `Gateway ${key} port ${port}`,
         port,
-        binds: ownAddresses.map((ip) => formatSocket(ip, ownPort)).toSorted(),
+        binds: ownAddresses.map((ip) => formatSocket(ip, switchPort)).toSorted(),
         listeners: validateListeners(gateway, { hasSwitches: true })
           .filter(reservesHosts)
           .filter(({ listener }) => listener.port === port && needsSwitch(listener))
+          // A closed listener keeps its hostname from wider listeners, but serves nobody.
           .map(({ listener: { name }, problem }) => ({ gateway, name, isClosed: problem !== undefined })),
         drainMs: defaultDrainSettings.timeoutMs,
       };
@@ -200,10 +205,10 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
 function listQuotaGateways(objects: ClusterObjects): readonly GatewayRecord[] {
   const served = new Set(objects.switchServices.map(({ gateway }) => gateway));
   return objects.gateways.filter((gateway) => {
-    const found = objects.gatewayClass(gateway.className);
-    return found === undefined
+    const gatewayClass = objects.gatewayClass(gateway.className);
+    return gatewayClass === undefined
       ? served.has(objectKey(gateway))
-      : found.controllerName === gatewayControllerName;
+      : gatewayClass.controllerName === gatewayControllerName;
   });
 }
 

@@ -7,11 +7,11 @@ export interface AllowList {
 }
 
 const deny = 'http-request deny status 403 content-type text/plain string';
-const forbid = String.raw`${deny} "This client address is not allowed.\n"`;
+const denyClient = String.raw`${deny} "This client address is not allowed.\n"`;
 
 /**
  * Returns the backend directives that deny the requests of clients outside the list. A trusted proxy may report the
- * client's address.
+ * client's address, which is then in `txn.client`.
  */
 export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readonly string[] {
   return [
@@ -22,7 +22,7 @@ export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readon
           String.raw`${deny} "This Gateway does not see client addresses.\n" if { var(txn.client),strcmp(txn.peer) 0 }`,
         ]
       : []),
-    ...denyUnlisted(forbid, 'var(txn.client)', cidrs),
+    ...denyUnlisted(denyClient, 'var(txn.client)', cidrs),
   ];
 }
 
@@ -37,7 +37,7 @@ export function formatAllowedConnections({ cidrs, isBehindNat }: AllowList): rea
 /** Returns the backend directives that deny the requests of these clients. */
 export function formatDeniedRequests(cidrs: readonly Cidr[]): readonly string[] {
   const { acls, condition } = matchNetworks('denied', 'var(txn.client)', cidrs);
-  return [...setClientAddress, ...acls, `${forbid} if ${condition}`];
+  return [...setClientAddress, ...acls, `${denyClient} if ${condition}`];
 }
 
 /** Returns the backend directives that reject the TCP connections of these clients. */
@@ -50,14 +50,14 @@ export function formatDeniedConnections(cidrs: readonly Cidr[]): readonly string
  * Returns an expression and a condition that turn `::ffff:192.0.2.1` into `192.0.2.1`. Proxies with a dual-stack socket
  * report an IPv4 client in that form.
  */
-export function unmapAddress(sample: string): string {
+export function unmapIpv4Address(sample: string): string {
   return `${sample},field(-1,:) if { ${sample},lower -m beg ::ffff: }`;
 }
 
 /** Sets `txn.client` unless a trusted proxy has reported the client. */
 export const setClientAddress = [
   'http-request set-var(txn.client,ifnotset) src',
-  `http-request set-var(txn.client) ${unmapAddress('var(txn.client)')}`,
+  `http-request set-var(txn.client) ${unmapIpv4Address('var(txn.client)')}`,
 ];
 
 /** Returns the ACLs for a list that is not empty, and the condition that an address is in it. */
@@ -66,10 +66,10 @@ export function matchNetworks(
   address: string,
   cidrs: readonly Cidr[],
 ): { readonly acls: readonly string[]; readonly condition: string } {
-  const listed = splitFamilies(name, address, cidrs).filter(({ acls }) => acls.length > 0);
+  const usedFamilies = splitFamilies(name, address, cidrs).filter(({ acls }) => acls.length > 0);
   return {
-    acls: listed.flatMap(({ acls }) => acls),
-    condition: listed.map(({ isOfFamily, acl }) => `${isOfFamily} ${acl}`).join(' || '),
+    acls: usedFamilies.flatMap(({ acls }) => acls),
+    condition: usedFamilies.map(({ isOfFamily, acl }) => `${isOfFamily} ${acl}`).join(' || '),
   };
 }
 

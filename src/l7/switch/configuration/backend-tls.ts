@@ -24,7 +24,7 @@ function nameOf(pem: string): string {
 /** Lists the files with certificates that the backends of a configuration need. */
 export function listTlsFiles(configuration: string): readonly string[] {
   return [...configuration.matchAll(/ ca-file (\S+)| crt "\$\{\.FILE\}(\S+)"/g)].map(
-    ([, file, ending]) => file ?? configurationFile + ending,
+    ([, file, suffix]) => file ?? configurationFile + suffix,
   );
 }
 

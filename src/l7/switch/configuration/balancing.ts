@@ -19,7 +19,10 @@ export interface Balancing {
   readonly lines: readonly string[];
   /** The name of the persistence cookie, or undefined if there is none. */
   readonly cookie: string | undefined;
-  /** Whether values are hashed to slots, so that a server needs the same slot on every L7 switch. */
+  /**
+   * Whether a hash selects the server by its slot (its position in the backend section), so that a server needs the
+   * same slot on every L7 switch.
+   */
   readonly isHashed: boolean;
 }
 
@@ -46,7 +49,7 @@ const schedulers: Readonly<Record<(typeof requestSchedulers)[number], readonly s
  * If HAProxy lacks this scheduler, returns the reason as text that continues "spec.scheduler …". Otherwise returns
  * undefined.
  */
-export function rejectScheduler(scheduler: SchedulerName): string | undefined {
+export function findSchedulerProblem(scheduler: SchedulerName): string | undefined {
   return linesOf(scheduler) === undefined
     ? `is ${scheduler}, which only IPVS has; the L7 switch has ${requestSchedulers.join(', ')}`
     : undefined;
@@ -64,20 +67,20 @@ export function formatBalancing(
 ): Balancing {
   const { scheduler = 'wrr', requests } = spec;
   const sample = sampleOf(requests?.hashOn);
-  const byScheduler = linesOf(scheduler) ?? [];
+  const schedulerLines = linesOf(scheduler) ?? [];
   const hasProxies = (requests?.trustedProxies ?? []).length > 0;
-  const choice =
+  const balanceLines =
     sample !== undefined
       ? [`balance hash ${sample}`, 'hash-type consistent']
-      : hasProxies && byScheduler === hashByClient
+      : hasProxies && schedulerLines === hashByClient
         ? hashByForwardedClient
-        : byScheduler;
+        : schedulerLines;
   const persistence = requests?.persistence?.cookie;
   const suffix = `-${hashText(backend).toString(16)}`;
   const cookie = persistence && persistence.name + suffix;
   return {
     lines: [
-      ...choice,
+      ...balanceLines,
       ...formatSlowStart(spec),
       ...(requests?.reuseConnections === 'Always' ? [alwaysReuse] : []),
       ...(cookie === undefined
@@ -89,7 +92,7 @@ export function formatBalancing(
           ]),
     ],
     cookie,
-    isHashed: choice.includes('hash-type consistent'),
+    isHashed: balanceLines.includes('hash-type consistent'),
   };
 }
 

@@ -10,11 +10,12 @@ import { quoted } from './quote.ts';
  * A backend lists its users in a comment that begins with this marker. `listUserlists` builds the `userlist` sections
  * from those comments, so a backend's lines are all that must be stored.
  */
-const marker = '# userlist ';
-const action = 'http-request lua.check_password ';
+const userlistMarker = '# userlist ';
+const checkPasswordAction = 'http-request lua.check_password ';
 /** Limits the length of the header, because hashing a long password takes long. */
 const hasShortCredentials = '{ req.fhdr_cnt(authorization) 1 } { req.fhdr(authorization) -m len le 262 }';
 
+/** Returns the backend directives that demand a password. `txn.known` is set if the client has sent a valid one. */
 export function formatBasicAuth(realm: string, passwords: Passwords): readonly string[] {
   const { ofCrypt: cryptUsers, ofApache: apacheUsers } = Object.groupBy(passwords, ([, passwordHash]) =>
     isCryptHash(passwordHash) ? 'ofCrypt' : 'ofApache',
@@ -24,27 +25,33 @@ export function formatBasicAuth(realm: string, passwords: Passwords): readonly s
   return [
     ...(cryptUsers
       ? [
-          marker + join(cryptUsers),
+          userlistMarker + join(cryptUsers),
           `http-request set-var(txn.known) bool(true) if ${hasShortCredentials} { http_auth(${nameOf(join(cryptUsers))}) }`,
         ]
       : []),
     ...(apacheUsers
-      ? ['.if feature(LUA)', `${action}'${join(apacheUsers)}' if ${hasShortCredentials}`, '.endif']
+      ? [
+          '.if feature(LUA)',
+          `${checkPasswordAction}'${join(apacheUsers)}' if ${hasShortCredentials}`,
+          '.endif',
+        ]
       : []),
     String.raw`http-request return status 401 content-type text/plain string "This needs a password.\n" hdr www-authenticate %[${quoted(challenge)}] if !{ var(txn.known) -m found }`,
   ];
 }
 
 export function checksPasswordsInLua(lines: readonly string[]): boolean {
-  return lines.some((line) => line.startsWith(action));
+  return lines.some((line) => line.startsWith(checkPasswordAction));
 }
 
 /** Returns the title and the directives of each section `userlist`. */
 export function listUserlists(
   backends: readonly { readonly lines: readonly string[] }[],
 ): readonly (readonly [title: string, lines: readonly string[]])[] {
-  const comments = new Set(backends.flatMap(({ lines }) => lines.filter((line) => line.startsWith(marker))));
-  return Array.from(comments, (line) => line.slice(marker.length)).map((users) => [
+  const comments = new Set(
+    backends.flatMap(({ lines }) => lines.filter((line) => line.startsWith(userlistMarker))),
+  );
+  return Array.from(comments, (line) => line.slice(userlistMarker.length)).map((users) => [
     `userlist ${nameOf(users)}`,
     users.split(',').map((user) => `user ${user.replace(':', " password '")}'`),
   ]);
@@ -54,7 +61,10 @@ function nameOf(users: string): string {
   return `u${hash('sha256', users).slice(0, 32)}`;
 }
 
-/** A part of `luaScript`. `apr1` is the MD5-based crypt of FreeBSD with another prefix. */
+/**
+ * A part of `luaScript`. `apr1` is the MD5-based crypt of FreeBSD with another prefix. The action `check_password` sets
+ * `txn.known` if the password is valid.
+ */
 export const passwordScript = String.raw`
 local alphabet = './0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'
 

@@ -1,5 +1,5 @@
 import { splitIntoChunks } from '#base';
-import { sharedHostnames } from '#gateway/pure';
+import { intersectHostnames } from '#gateway/pure';
 
 /** A certificate that HAProxy presents, and the SNI names that select it. */
 export interface ServedCertificate {
@@ -22,20 +22,23 @@ export interface ServedCertificate {
  * @param certificates the certificates, with the names that they contain
  * @param hostname the hostname of the listener, or `*` for all
  */
-export function shareCertificates(
+export function assignHostnames(
   certificates: readonly ServedCertificate[],
   hostname: string,
 ): readonly ServedCertificate[] {
   return certificates.map(({ file, hostNames }, index) => {
-    const shared = hostNames.flatMap((name) => sharedHostnames(name, hostname) ?? []);
+    const matchingNames = hostNames.flatMap((name) => intersectHostnames(name, hostname) ?? []);
     // The first certificate also serves the listener's names that are in no certificate, so clients report the
     // mismatch.
     const listenerNames = index === 0 && hostname !== '*' ? [hostname] : [];
-    return { file, hostNames: [...new Set([...listenerNames, ...shared])] };
+    return { file, hostNames: [...new Set([...listenerNames, ...matchingNames])] };
   });
 }
 
-/** Each name selects one certificate: that of the oldest Ingress with the name, and otherwise one of the listener. */
+/**
+ * Merges the certificates of a listener with those of its Ingresses. Each name selects one certificate: that of the
+ * oldest Ingress with the name, and otherwise one of the listener.
+ */
 export function joinCertificates(
   listenerCertificates: readonly ServedCertificate[],
   ingressCertificates: readonly ServedCertificate[],

@@ -1,6 +1,6 @@
 import { compilePattern } from '#api';
 import type { Condition, ValueMatch } from '../routes/route-match.ts';
-import { shareParts } from '../routes/share.ts';
+import { partsPerSplit } from '../routes/share.ts';
 import { toBase64 } from './quote.ts';
 
 /**
@@ -21,17 +21,18 @@ export function formatCondition(condition: Condition): readonly string[] {
       ...testValue(`${firstValueOf(parameter.name)},url_dec(1)`, parameter),
     ]),
     ...(cookie === undefined ? [] : [`{ req.cook(${cookie}) -m found }`]),
+    // A condition that `isDrawn` matches a random share of the requests, which is how a canary gets its weight.
     ...(isDrawn ? randomDrawAcls : []),
   ];
 }
 
 /**
- * The ACLs that match one of `shareParts` requests at random. Conditions may run again for another interpretation of
+ * The ACLs that match one of `partsPerSplit` requests at random. Conditions may run again for another interpretation of
  * the path, so the random number is kept in `txn.drawn`. The first ACL always matches, and only sets that variable if
  * it is unset.
  */
 const randomDrawAcls = [
-  `!{ rand(${shareParts}),set-var(txn.drawn,ifnotset) -m int lt 0 }`,
+  `!{ rand(${partsPerSplit}),set-var(txn.drawn,ifnotset) -m int lt 0 }`,
   '{ var(txn.drawn) -m int eq 0 }',
 ];
 
@@ -40,7 +41,7 @@ const randomDrawAcls = [
  * @param variable `dotted` is the path with its `.` segments, and `lax` the path without parameters and repeated
  * separators
  */
-export function withPath(
+export function withPathVariable(
   variable: 'dotted' | 'lax',
   tests: readonly string[],
 ): readonly string[] | undefined {

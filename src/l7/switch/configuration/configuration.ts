@@ -2,7 +2,7 @@ import { formatAuthFrontend, formatLuaSettings, isAuthorizer, needsLua } from '.
 import { listUserlists } from './basic-auth.ts';
 import { formatFrontend } from './frontends.ts';
 import { socketFolderVariable, type Listener, type ProcessSettings } from './listener.ts';
-import { formatSharing, limitOpenRequests, type BackendClass } from './open-requests.ts';
+import { formatLimitsVariable, limitOpenRequests, type BackendClass } from './open-requests.ts';
 import { formatLimitSettings, hasLimits, limitTables } from './request-limits.ts';
 import type { ConditionList } from './route-map.ts';
 import { connectionSettings, headerBytes, serverOptions, withConnectionRules } from './server-connections.ts';
@@ -43,7 +43,7 @@ export const omittedSectionLine = '# left out';
  * The part of a buffer that a long body leaves free. It holds 8000 bytes from header filters, a new path, and our own
  * headers.
  */
-const addedBytes = 10_240;
+const reservedBufferBytes = 10_240;
 
 /** The placeholder address of an empty slot. Nothing listens there, and the slot is disabled anyway. */
 const emptySlotAddress = withPortAsOffset('0.0.0.0:1');
@@ -63,26 +63,26 @@ function withPortAsOffset(server: string): string {
 
 /**
  * Formats HAProxy's configuration file. A change that affects only the servers in slots needs no reload.
- * @param mark identifies the running configuration, because HAProxy reports it in `show info`
+ * @param configurationHash identifies the running configuration, because HAProxy reports it in `show info`
  */
 export function formatConfiguration(
   { listeners, conditionLists, backends }: Configuration,
   settings: ProcessSettings,
-  mark: string,
+  configurationHash: string,
 ): string {
   const { socket, uid, maxConnections, expectedConnections = maxConnections, extraFiles = 0 } = settings;
   const usesLua = needsLua(backends);
   return [
     '# lvs-operator writes this file. It is replaced at the next change of a route.',
     section('global', [
-      `description ${mark}`,
+      `description ${configurationHash}`,
       'default-path config',
       `setenv ${socketFolderVariable} ${settings.socketFolder}`,
       'expose-experimental-directives',
       `stats socket ${socket} mode 600 level admin expose-fd listeners`,
       'stats timeout 1m',
-      `tune.bufsize ${headerBytes + addedBytes}`,
-      `tune.maxrewrite ${addedBytes}`,
+      `tune.bufsize ${headerBytes + reservedBufferBytes}`,
+      `tune.maxrewrite ${reservedBufferBytes}`,
       // Each cookie that a response sets counts as one header.
       'tune.http.maxhdr 256',
       // Our patterns are faster than the cache of their results.
@@ -107,7 +107,8 @@ export function formatConfiguration(
       ...(maxConnections === undefined ? [] : [`maxconn ${maxConnections}`]),
       // HAProxy allows itself two file descriptors for each connection and pipe. It opens no pipes without splicing.
       ...(extraFiles < 2 ? [] : [`maxpipes ${Math.floor(extraFiles / 2)}`]),
-      `set-var ${formatSharing(backends)}`,
+      // This variable turns the limits of open requests on, if backends with different servers share this HAProxy.
+      `set-var ${formatLimitsVariable(backends)}`,
       ...(uid === undefined ? [] : [`uid ${uid}`, `gid ${uid}`]),
     ]),
     ...listUserlists(backends).map(([title, users]) => section(title, users)),
@@ -151,6 +152,7 @@ export function formatConfiguration(
     }),
     ...(usesLua ? [section('frontend authorize', formatAuthFrontend(backends, settings))] : []),
     section('backend none', [
+      // This stick table counts open requests and connections, such as those of rules without timeouts.
       untimedTable,
       'http-request deny status 404 content-type text/plain string "No route matches.\\n"',
     ]),
@@ -177,7 +179,10 @@ export function formatConfiguration(
   ].join('\n');
 }
 
-/** Returns the name of the `defaults` section that a backend inherits, which limits its open requests. */
+/**
+ * Returns the name of the `defaults` section that a backend inherits, which limits its open requests. `handovers` pass
+ * connections to another frontend of this HAProxy, and `logins` ask an authorization server.
+ */
 function defaultsOf(lines: readonly string[], hasSlots: boolean): BackendClass {
   if (lines.includes(tcpModeLine)) return hasSlots ? 'connections' : 'handovers';
   if (isAuthorizer(lines)) return 'logins';

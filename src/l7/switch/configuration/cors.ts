@@ -2,6 +2,7 @@ import type { HttpFilterSettings } from '#api';
 import { joinLines } from './header-lines.ts';
 import { quoted } from './quote.ts';
 
+/** `txn.origin` is set only if the origin of the request is allowed. */
 const isAllowed = '{ var(txn.origin) -m found }';
 const isPreflight = '{ var(txn.preflight) -m found }';
 
@@ -49,10 +50,10 @@ function patternOf(origin: string, { isWildcardOneLabel = false }: HttpFilterSet
   if (origin === 'null') return origin;
   if (origin === '*') return '[!-~]{1,300}';
   const [scheme = '', host = '', writtenPort] = origin.split(/:\/\/|:/);
-  const standard = scheme === 'https' ? 443 : 80;
-  const port = Number(writtenPort ?? standard);
+  const defaultPort = scheme === 'https' ? 443 : 80;
+  const port = Number(writtenPort ?? defaultPort);
   const hosts = host
     .replaceAll('.', '[.]')
     .replace('*', isWildcardOneLabel ? '[a-z0-9-]{1,63}' : '[a-z0-9_.-]{1,253}');
-  return `${scheme}://${hosts}(:${port})${port === standard ? '?' : ''}`;
+  return `${scheme}://${hosts}(:${port})${port === defaultPort ? '?' : ''}`;
 }

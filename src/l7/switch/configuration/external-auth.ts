@@ -1,7 +1,7 @@
 /**
  * The ExternalAuth filter. A Lua action sends a copy of the request's head to a frontend of the same HAProxy, which
- * passes it to the backend of the authorization server. So that server gets TLS, HTTP/2, balancing and shared
- * connections like any other.
+ * passes it to the backend of the authorization server, called its authorizer. So that server gets TLS, HTTP/2,
+ * balancing and shared connections like any other.
  *
  * No request depends on our own process.
  */
@@ -14,8 +14,8 @@ import { limitsBodyInLua } from './request-limits.ts';
 import { relaxParser } from './request-rules.ts';
 import { alwaysReuse } from './server-connections.ts';
 
-const marker = 'description authorizer ';
-const action = 'http-request lua.authorize ';
+const authorizerMarker = 'description authorizer ';
+const authorizeAction = 'http-request lua.authorize ';
 
 /**
  * Returns the directives of an authorization server's backend, and the id by which filters find it. Filters cannot use
@@ -27,19 +27,23 @@ export function formatAuthorizer(identity: string): {
   readonly lines: readonly string[];
 } {
   const id = hash('sha256', identity).slice(0, 32);
-  return { id, lines: [marker + id, alwaysReuse, 'timeout connect 2s', 'timeout server 5s'] };
+  return { id, lines: [authorizerMarker + id, alwaysReuse, 'timeout connect 2s', 'timeout server 5s'] };
 }
 
 export function isAuthorizer([first = '']: readonly string[]): boolean {
-  return first.startsWith(marker);
+  return first.startsWith(authorizerMarker);
 }
 
 /** Whether a backend asks an authorization server. */
 export function hasExternalAuth(lines: readonly string[]): boolean {
-  return lines.some((line) => line.startsWith(action));
+  return lines.some((line) => line.startsWith(authorizeAction));
 }
 
-/** @param authorizer the id of the server's backend */
+/**
+ * Returns the backend directives that ask an authorization server. `subrequest` is set for the `auth-url` of an
+ * Ingress, which is asked as nginx would ask it.
+ * @param authorizer the id of the server's backend
+ */
 export function formatExternalAuth(
   { http, subrequest }: HttpFilterSettings<'ExternalAuth'>,
   authorizer: string,
@@ -57,7 +61,7 @@ export function formatExternalAuth(
   return [
     '.if feature(LUA)',
     'http-request unset-var(txn.authorized)',
-    `${action}${authorizer} ${words.join(' ')}`,
+    `${authorizeAction}${authorizer} ${words.join(' ')}`,
     // HAProxy continues after an error in Lua, so only an explicit permission counts.
     String.raw`${return503} "The authorization server did not respond.\n" if !{ var(txn.authorized) -m found }`,
     'http-response lua.add_cookies if { var(txn.cookies) -m found }',
@@ -67,6 +71,7 @@ export function formatExternalAuth(
   ];
 }
 
+/** Returns the template of the sign-in URL, with a parameter that leads back to the URL of the request. */
 function formatSignIn({ signIn, returnParameter = 'rd' }: AuthSubrequest): string {
   if (signIn === undefined) return '';
   if (['?', '&'].some((start) => signIn.includes(`${start}${returnParameter}=`))) return signIn;
@@ -115,8 +120,8 @@ export function formatAuthFrontend(
     'http-request set-var(txn.to) req.hdr(x-lvs-authorizer,2)',
     'http-request del-header x-lvs-authorizer',
     ...backends.flatMap(({ lines: [first = ''] }, index) =>
-      first.startsWith(marker)
-        ? [`use_backend b${index + 1} if { var(txn.to) -m str ${first.slice(marker.length)} }`]
+      first.startsWith(authorizerMarker)
+        ? [`use_backend b${index + 1} if { var(txn.to) -m str ${first.slice(authorizerMarker.length)} }`]
         : [],
     ),
   ];

@@ -86,21 +86,21 @@ function rewrite(
 
 function changePath(change: HttpPathChange, { prefix }: FilterContext): readonly string[] {
   if (change.type === 'ReplaceFullPath')
-    return [`http-request set-path %[${quoted(absolute(change.replaceFullPath))}]`];
+    return [`http-request set-path %[${quoted(toAbsolutePath(change.replaceFullPath))}]`];
   // The client may have escaped characters of the prefix, so only the number of its segments is known.
-  const noteRest = `http-request set-var(txn.rest) 'path,regsub("^(?:/[^/]*){${countSegments(prefix)}}",)'`;
-  const replacement = absolute(normalizePath(change.replacePrefixMatch)).replace(/\/$/, '');
+  const setRestVariable = `http-request set-var(txn.rest) 'path,regsub("^(?:/[^/]*){${countSegments(prefix)}}",)'`;
+  const replacement = toAbsolutePath(normalizePath(change.replacePrefixMatch)).replace(/\/$/, '');
   if (replacement !== '')
-    return [noteRest, `http-request set-path %[${quoted(replacement)}]%[var(txn.rest)]`];
+    return [setRestVariable, `http-request set-path %[${quoted(replacement)}]%[var(txn.rest)]`];
   // The rest of the path may be empty, which is not a valid path.
   return [
-    noteRest,
+    setRestVariable,
     'http-request set-path %[var(txn.rest)] if { var(txn.rest) -m beg / }',
     'http-request set-path / if !{ var(txn.rest) -m beg / }',
   ];
 }
 
-function absolute(path: string): string {
+function toAbsolutePath(path: string): string {
   return path.startsWith('/') ? path : `/${path}`;
 }
 
@@ -113,18 +113,19 @@ function redirect(
   const host = hostname ?? '%[req.fhdr(host),host_only]';
   const suffix = (target: 'http' | 'https', targetPort: number) =>
     targetPort === standardPort[target] ? '' : `:${targetPort}`;
-  const to = (target: 'http' | 'https', ending: string) =>
-    `http-request redirect code ${statusCode} location ${target}://${host}${ending}%[pathq]`;
-  const changed = path === undefined ? [] : changePath(path, context);
-  if (scheme !== undefined) return [...changed, to(scheme, suffix(scheme, port ?? standardPort[scheme]))];
+  const redirectTo = (target: 'http' | 'https', portSuffix: string) =>
+    `http-request redirect code ${statusCode} location ${target}://${host}${portSuffix}%[pathq]`;
+  const pathLines = path === undefined ? [] : changePath(path, context);
+  if (scheme !== undefined)
+    return [...pathLines, redirectTo(scheme, suffix(scheme, port ?? standardPort[scheme]))];
   return [
-    ...changed,
+    ...pathLines,
     // Behind a trusted proxy, the redirect keeps the scheme and port that the client has used at the proxy.
     // `request-rules.ts` stores them in `txn.scheme` and `txn.port`.
     ...(['http', 'https'] as const).map(
       (forwarded) =>
-        `${to(forwarded, port === undefined ? '%[var(txn.port)]' : suffix(forwarded, port))} if { var(txn.scheme) -m str ${forwarded} }`,
+        `${redirectTo(forwarded, port === undefined ? '%[var(txn.port)]' : suffix(forwarded, port))} if { var(txn.scheme) -m str ${forwarded} }`,
     ),
-    to(context.scheme, suffix(context.scheme, port ?? context.port)),
+    redirectTo(context.scheme, suffix(context.scheme, port ?? context.port)),
   ];
 }

@@ -1,5 +1,5 @@
 import type { Cidr } from '#base';
-import { matchNetworks, unmapAddress } from './allow-list.ts';
+import { matchNetworks, unmapIpv4Address } from './allow-list.ts';
 import { certificateListFile } from './certificate-list.ts';
 import type { Listener, ListenerTls, ProcessSettings } from './listener.ts';
 import { formatLogging } from './log-format.ts';
@@ -7,7 +7,7 @@ import { relaxParser, requestRules } from './request-rules.ts';
 import type { ConditionList } from './route-map.ts';
 import { connectionRules, earlyRules, setRequestedHost, routingRules } from './routing-rules.ts';
 import { sessionKeysFile } from './session-keys.ts';
-import { declareStreams, untimedQuota } from './timeouts.ts';
+import { declareGrpcNamespaces, untimedQuota } from './timeouts.ts';
 
 export interface FrontendOptions {
   readonly number: number;
@@ -30,14 +30,18 @@ const withoutHttp = ['mode tcp', 'no option http-ignore-probes', 'no option idle
 /** Without it, HAProxy tells the kernel that more will follow, and each piece of a streamed response waits 200 ms. */
 const noDelay = 'option http-no-delay';
 
-const unmapSource = `tcp-request session set-src ${unmapAddress('src')}`;
+/** Turns a source address such as `::ffff:192.0.2.1` into an IPv4 address. */
+const unmapSource = `tcp-request session set-src ${unmapIpv4Address('src')}`;
 
-/** Returns the frontend section of a listener. */
+/**
+ * Returns the frontend section of a listener. It routes either each HTTP request (`Request`), or each TLS connection by
+ * its SNI (`Name`). `streamTenants` are the namespaces with a GRPCRoute at this listener.
+ */
 export function formatFrontend(
   listener: Listener,
   { number, conditionLists, settings }: FrontendOptions,
 ): readonly string[] {
-  const { port, binds, wildcardLabels, tls, by, socket, trustedProxies, streamTenants } = listener;
+  const { port, binds, wildcardLabels, tls, routesBy, socket, trustedProxies, streamTenants } = listener;
   const tlsOptions = formatTls(listener, number, settings);
   const trustsProxies = trustedProxies.length > 0;
   const routing = {
@@ -46,15 +50,16 @@ export function formatFrontend(
     conditionLists,
     trustsProxies,
     hasStreams: streamTenants.length > 0,
+    // The limit of open requests of one namespace for rules without timeouts.
     maxUntimed: untimedQuota(settings.maxConnections),
     isShared: tls?.isShared === true,
   };
   return [
-    ...(by === 'Name'
+    ...(routesBy === 'Name'
       ? [...withoutHttp, `unique-id-format ${settings.handOverKey}`]
       : [...relaxParser, noDelay]),
     ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${tlsOptions}`),
-    ...declareStreams(streamTenants),
+    ...declareGrpcNamespaces(streamTenants),
     ...formatLogging(listener, settings),
     ...trustedProxies.map((network) => `acl trusted src ${network}`),
     ...(socket === undefined ? formatConnectionLimits(listener, settings) : []),
@@ -62,7 +67,7 @@ export function formatFrontend(
     // When another frontend hands a connection over by the PROXY protocol, an IPv4 client gets the form
     // `::ffff:a.b.c.d` again if the proxy in front has named an IPv6 destination.
     ...(socket !== undefined && listener.proxySenders ? [unmapSource] : []),
-    ...(by === 'Name'
+    ...(routesBy === 'Name'
       ? connectionRules({ listener: number, wildcardLabels, terminatesTls: tls !== undefined })
       : sessionRulesFirst([
           setRequestedHost,
@@ -107,10 +112,11 @@ function sessionRulesFirst(rules: readonly string[]): readonly string[] {
 }
 
 function formatConnectionLimits(
-  { maxConnections, trustedProxies, isDirect, proxySenders }: Listener,
+  { maxConnections, trustedProxies, keepsClientAddress, proxySenders }: Listener,
   { maxConnectionsOfClient, maxConnectionsOfDirector = maxConnectionsOfClient }: ProcessSettings,
 ): readonly string[] {
-  const limitPerAddress = isDirect ? maxConnectionsOfClient : maxConnectionsOfDirector;
+  // Behind SNAT, each source address is that of a director with many clients, so another limit applies.
+  const limitPerAddress = keepsClientAddress ? maxConnectionsOfClient : maxConnectionsOfDirector;
   const clientLimitRules = (when: string) => [
     `tcp-request ${when} track-sc0 src,ipmask(32,64)`,
     // A trusted proxy is exempt, because it carries the connections of many clients.
@@ -146,14 +152,14 @@ function expectProxyProtocol(senders: readonly Cidr[]): readonly string[] {
 }
 
 function formatTls(
-  { tls, by }: Listener,
+  { tls, routesBy }: Listener,
   number: number,
   { hasSessionKeys }: Pick<ProcessSettings, 'hasSessionKeys'>,
 ): string {
   if (tls === undefined) return '';
   const strictSni = tls.hasDefault ? '' : ' strict-sni';
   // TCP listeners offer no ALPN, because their protocol is up to the clients and servers.
-  const protocols = by === 'Request' ? ' alpn h2,http/1.1' : '';
+  const protocols = routesBy === 'Request' ? ' alpn h2,http/1.1' : '';
   const sessions = hasSessionKeys ? ` tls-ticket-keys ${sessionKeysFile(number)}` : '';
   return ` ssl crt-list ${certificateListFile(number)}${protocols}${strictSni}${sessions}${formatClientCheck(tls)}`;
 }

@@ -1,6 +1,9 @@
 /**
  * Formats the backend directives for the features that only Ingresses have: the headers of ingress-nginx, and rewrites
  * and redirects with variables.
+ *
+ * Each variable of nginx has an HAProxy sample. `txn.asked` is the requested hostname, and `txn.path` the path before
+ * any rewrite.
  */
 import {
   captureGroup,
@@ -13,7 +16,7 @@ import { quoted } from './quote.ts';
 import { nginxClientHeaderPattern } from './request-rules.ts';
 import { parentOrNul } from './request-target.ts';
 
-const samples: Readonly<Record<TemplateVariable, string>> = {
+const samplesByVariable: Readonly<Record<TemplateVariable, string>> = {
   scheme: 'req.fhdr(x-forwarded-proto)',
   host: 'var(txn.asked)',
   http_host: 'req.fhdr(host)',
@@ -30,12 +33,13 @@ export function formatIngressHeaders(trustsProxies: boolean): readonly string[] 
   const add = (name: string, sample: string, mayExist = trustsProxies): string =>
     `http-request add-header ${name} %[${sample}]${mayExist ? ` if !{ req.fhdr(${name}) -m found }` : ''}`;
   return [
+    // `txn.unusual` is set for a request that has failed the frontend's quick test. No other request has such a header.
     `http-request del-header '^${nginxClientHeaderPattern}$' -m reg if { var(txn.unusual) -m found }`,
     ...(trustsProxies ? ['http-request set-var(txn.client,ifnotset) src'] : []),
     add('x-real-ip', trustsProxies ? 'var(txn.client)' : 'src'),
-    add('x-forwarded-host', samples.http_host),
-    add('x-forwarded-scheme', samples.scheme),
-    add('x-scheme', samples.scheme, false),
+    add('x-forwarded-host', samplesByVariable.http_host),
+    add('x-forwarded-scheme', samplesByVariable.scheme),
+    add('x-scheme', samplesByVariable.scheme, false),
     add('x-request-id', 'uuid', true),
   ];
 }
@@ -72,14 +76,14 @@ function formatTemplate(template: string): string {
   return (parseTemplate(template) ?? [])
     .map((part) => {
       if ('text' in part) return `%[${quoted(part.text)}]`;
-      return 'group' in part ? `%[var(txn.group${part.group})]` : `%[${samples[part.variable]}]`;
+      return 'group' in part ? `%[var(txn.group${part.group})]` : `%[${samplesByVariable[part.variable]}]`;
     })
     .join('');
 }
 
 const hasQuery = '{ query -m len gt 0 }';
 
-/** Sets `txn.target`. */
+/** Sets `txn.target` to the new path or URL. */
 function setTargetVariable(template: string, keepsQuery: boolean): readonly string[] {
   const set = 'http-request set-var-fmt(txn.target)';
   const separator = template.includes('?') ? '&' : '?';

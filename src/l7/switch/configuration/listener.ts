@@ -14,7 +14,7 @@ export interface Listener {
   /** Undefined if the listener does not terminate TLS. */
   readonly tls: ListenerTls | undefined;
   /** Whether the listener routes each HTTP request (`Request`), or each TLS connection by its SNI (`Name`). */
-  readonly by: 'Request' | 'Name';
+  readonly routesBy: 'Request' | 'Name';
   /** The socket on which another listener hands over connections, or undefined if clients connect directly. */
   readonly socket: string | undefined;
   /**
@@ -25,7 +25,7 @@ export interface Listener {
   /** Undefined if the listener has no connection limit of its own. */
   readonly maxConnections: number | undefined;
   /** Whether directors keep the address of the client, by DR or TUN. @default false */
-  readonly isDirect?: true;
+  readonly keepsClientAddress?: true;
   /** The CIDRs of proxies that are trusted to report the client, such as `192.0.2.0/24`. */
   readonly trustedProxies: readonly string[];
   /** The proxies that must send the PROXY protocol. @default none */

@@ -8,10 +8,12 @@ import type { Listener, ProcessSettings } from './listener.ts';
  */
 const fields = {
   client: '%ci',
+  // The client as a trusted proxy reports it.
   forwardedFor: '%[var(txn.client)]',
   frontend: '%f',
   backend: '%b',
   slot: '%s',
+  // The chosen backend and rule, as `BACKEND@TAG@TENANT`.
   target: '%[var(txn.to)]',
   serverAddress: '%si',
   serverPort: '%sp',
@@ -29,7 +31,7 @@ const fields = {
   status: '%ST',
   method: '%[capture.req.method,base64]',
   uri: '%[capture.req.uri,field(1,?),base64]',
-  // This says HTTP/1.1 for HTTP/2, too.
+  // This says HTTP/1.1 for HTTP/2 too, so `major` has the client's HTTP version.
   protocol: '%[capture.req.ver]',
   major: '%[fc_http_major]',
 } as const;
@@ -38,6 +40,7 @@ type Field = keyof typeof fields;
 /** A field is undefined if HAProxy has no value. */
 export type LogLine = Readonly<Partial<Record<Field, string>>>;
 
+/** The fields of a frontend that routes TLS connections. `txn.asked` holds the SNI. */
 const connectionFields: Readonly<Record<Field, string>> = {
   ...fields,
   host: '%[var(txn.asked),bytes(0,255),base64]',
@@ -51,9 +54,12 @@ const connectionFields: Readonly<Record<Field, string>> = {
 };
 
 /** Returns the logging directives of a frontend. */
-export function formatLogging({ by }: Listener, { log, handOverKey }: ProcessSettings): readonly string[] {
+export function formatLogging(
+  { routesBy }: Listener,
+  { log, handOverKey }: ProcessSettings,
+): readonly string[] {
   if (log === undefined) return [];
-  const format = Object.values(by === 'Request' ? fields : connectionFields).join(' ');
+  const format = Object.values(routesBy === 'Request' ? fields : connectionFields).join(' ');
   const line = `"${logToken(handOverKey)} ${format}"`;
   return [
     `log 127.0.0.1:${log.port} len 4096 format raw local0`,
@@ -64,7 +70,7 @@ export function formatLogging({ by }: Listener, { log, handOverKey }: ProcessSet
     // HAProxy then formats no line for a successful request. It counts a response by `http-request return` as a
     // success, and one by `http-request deny` as an error.
     ...(log.hasAll ? [] : ['option dontlog-normal']),
-    ...(by === 'Request' ? ['capture request header host len 255'] : []),
+    ...(routesBy === 'Request' ? ['capture request header host len 255'] : []),
   ];
 }
 

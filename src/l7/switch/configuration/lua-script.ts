@@ -6,6 +6,12 @@ import { bodySizeScript } from './request-limits.ts';
  * The one Lua script that HAProxy loads. It has the actions of `external-auth.ts`, which set `txn.authorized` only if
  * the authorization server has allowed the request. It ends with the password check of `basic-auth.ts` and the filter
  * for body sizes of `request-limits.ts`.
+ *
+ * In the script, `most_…` are limits, and `of_hop` lists the hop-by-hop headers. `ask` sends a request to the
+ * authorization server, and `refuse` responds to the client instead of the backend. `waiting` counts the open requests
+ * to each authorization server; each request holds a `place` in that count, which is released when the request ends or
+ * is garbage-collected. In `authorize`, `asked` names the request headers that the authorization server gets, and
+ * `copied` the headers of its response that the backend gets. `is_subrequest` is true for the `auth-url` of an Ingress.
  */
 export const luaScript = String.raw`-- lvs-operator writes this file.
 local address, key = os.getenv('LVS_AUTH_SOCKET'), os.getenv('LVS_AUTH_KEY')

@@ -12,12 +12,12 @@
  * The HAProxy variable that turns the limits on. It is false if all backends have the same servers: they can then harm
  * no other backend, so their clients just queue.
  */
-const sharedVariable = 'proc.shared';
+const limitsVariable = 'proc.shared';
 
 /** Returns the variable with its value, as `set-var` and the command `set var` take them. */
-export function formatSharing(backends: readonly { readonly pool?: string | undefined }[]): string {
+export function formatLimitsVariable(backends: readonly { readonly pool?: string | undefined }[]): string {
   const first = backends.find(({ pool: key }) => key !== undefined)?.pool;
-  return `${sharedVariable} bool(${backends.some(({ pool: key = first }) => key !== first)})`;
+  return `${limitsVariable} bool(${backends.some(({ pool: key = first }) => key !== first)})`;
 }
 
 /**
@@ -25,13 +25,13 @@ export function formatSharing(backends: readonly { readonly pool?: string | unde
  * collection in Lua, so the total time is quadratic in their number.
  */
 const maxAuthRequests = 2000;
-const tooMany = String.raw`status 503 content-type text/plain string "This backend has too many open requests.\n"`;
+const tooManyResponse = String.raw`status 503 content-type text/plain string "This backend has too many open requests.\n"`;
 
 /**
  * Is appended to `txn.to` (the chosen backend) when a TCP connection is rejected here. The connection has no status
  * that would tell the log why.
  */
-export const fullMark = '@full';
+export const backendFullMark = '@full';
 
 /**
  * The kinds of backends, by what they carry: HTTP requests, gRPC streams, requests to an authorization server
@@ -44,14 +44,17 @@ export type BackendClass = 'requests' | 'streams' | 'logins' | 'connections' | '
  * one that another frontend has handed over takes two.
  */
 const [directKey, handedOverKey] = ['str(single)', 'str(double)'];
+/** `none` is the name of the backend that holds the stick table. */
 const count = (key: string): string => `${key},table_conn_cur(none)`;
 const track = (key: string): string => `track-sc2 ${key} table none`;
+/** `inner` is the name of the socket on which another frontend hands connections over. */
 const isHandedOver = '{ so_name -m str inner }';
 /**
  * Matches the further requests on an HTTP/2 connection. Its first counted request stands for the connection, so these
- * do not count as connections again.
+ * do not count as connections again. `sess.counted` holds the HTTP version of a connection that is already counted.
  */
 const isFurtherHttp2Request = '{ var(sess.counted) -m int eq 2 }';
+/** Matches a request that is counted, and stores the count of its key in `txn.open`. */
 const isTracked = '{ sc2_conn_cur,set-var(txn.open) -m found }';
 /**
  * The dynamic threshold: matches if a backend's open requests exceed `multiple` times what is free of `size`.
@@ -62,7 +65,7 @@ const isFull = (size: number, multiple: number): string =>
 
 /** Returns the rules that precede those of each backend of a class. */
 export function limitOpenRequests(maxConnections = 8000): Readonly<Record<BackendClass, readonly string[]>> {
-  const isOver = (limit: number): string => `{ be_conn gt ${limit} } { var(${sharedVariable}) -m bool }`;
+  const isOver = (limit: number): string => `{ be_conn gt ${limit} } { var(${limitsVariable}) -m bool }`;
   const isBusy = isOver(Math.max(16, Math.floor(maxConnections / 64)));
   const readDirectCount = `{ ${count(directKey)},set-var(txn.open) -m found }`;
   // The last sixteenth is for the requests that are not counted.
@@ -70,27 +73,28 @@ export function limitOpenRequests(maxConnections = 8000): Readonly<Record<Backen
   const limitConnections = [
     `http-request ${track(handedOverKey)} if ${isHandedOver} !${isFurtherHttp2Request}`,
     `http-request ${track(directKey)} if ${isBusy} !${isFurtherHttp2Request}`,
-    `http-request deny ${tooMany} hdr connection close if ${isBusy} !${isFurtherHttp2Request} ${lacksConnections}`,
+    `http-request deny ${tooManyResponse} hdr connection close if ${isBusy} !${isFurtherHttp2Request} ${lacksConnections}`,
     'http-request set-var(sess.counted) fc_http_major if { sc2_tracked }',
   ];
   const authBudget = Math.min(Math.ceil(maxConnections / 2), 2 * maxAuthRequests);
   return {
     requests: [
+      // The key `later` counts the further requests on HTTP/2 connections.
       `http-request ${track('str(later)')} if ${isBusy} ${isFurtherHttp2Request}`,
-      `http-request deny ${tooMany} if ${isTracked} ${isFull(2 * maxConnections, 1)}`,
+      `http-request deny ${tooManyResponse} if ${isTracked} ${isFull(2 * maxConnections, 1)}`,
       ...limitConnections,
     ],
     // gRPC calls share their connections to servers, so the further calls of a client take only memory.
-    streams: [`http-request deny ${tooMany} if ${isOver(4 * maxConnections)}`, ...limitConnections],
+    streams: [`http-request deny ${tooManyResponse} if ${isOver(4 * maxConnections)}`, ...limitConnections],
     // Each request to an authorization server takes a connection and three file descriptors.
     logins: [
       `http-request ${track('str(login)')} if ${isBusy}`,
-      `http-request return ${tooMany} if ${isTracked} ${isFull(authBudget, 1)}`,
+      `http-request return ${tooManyResponse} if ${isTracked} ${isFull(authBudget, 1)}`,
     ],
     connections: [
       `tcp-request content ${track(handedOverKey)} if ${isHandedOver}`,
       `tcp-request content ${track(directKey)}`,
-      `tcp-request content reject if ${isBusy} ${lacksConnections} { var(txn.to),concat(${fullMark}),set-var(txn.to) -m found }`,
+      `tcp-request content reject if ${isBusy} ${lacksConnections} { var(txn.to),concat(${backendFullMark}),set-var(txn.to) -m found }`,
     ],
     // A handover needs a second connection of HAProxy. Without this limit, a burst could take all connections, and each
     // client would wait for its second one.

@@ -90,7 +90,10 @@ function formatBodySize(bytes: number): readonly string[] {
   ];
 }
 
-/** A part of `luaScript`. It counts a body without a declared length while that passes, and holds none of it. */
+/**
+ * A part of `luaScript`. It counts a body without a declared length while that passes, and holds none of it.
+ * `txn.most_bytes` is the limit, and `left` is what remains of it.
+ */
 export const bodySizeScript = `
 local LimitBody = { id = 'limit body', flags = filter.FLT_CFG_FL_HTX }
 LimitBody.__index = LimitBody
@@ -122,8 +125,8 @@ end
 core.register_filter('limit_body', LimitBody, function(class) return class end)
 `;
 
-/** Stick tables store 32 bits, so all times are modulo this plus one. */
-const wrap = `and(${2 ** 32 - 1})`;
+/** Stick tables store 32 bits, so this converter takes all times modulo 2^32. */
+const wrapTo32Bits = `and(${2 ** 32 - 1})`;
 /**
  * These limits keep the 32-bit times unambiguous: an idle client's entry expires from the table before its time wraps
  * around and makes the bucket look full.
@@ -142,14 +145,14 @@ const maxThreads = 4096;
  */
 function formatRateLimit({ ingress, rates, exempt }: RateLimit): readonly string[] {
   const id = hash('sha256', JSON.stringify([ingress, rates])).slice(0, 16);
-  const listed = matchNetworks('exempt', 'var(txn.client)', exempt);
+  const exemptMatch = matchNetworks('exempt', 'var(txn.client)', exempt);
   const buckets = rates.map(formatBucket);
   return [
     ...setClientAddress,
     `http-request set-var-fmt(txn.bucket) ${id}%[var(txn.client),ipmask(32,64)]`,
     ...(exempt.length === 0
       ? []
-      : [...listed.acls, `http-request unset-var(txn.bucket) if ${listed.condition}`]),
+      : [...exemptMatch.acls, `http-request unset-var(txn.bucket) if ${exemptMatch.condition}`]),
     `http-request set-var(txn.admitted) var(txn.bucket),table_gpc0(${bucketTable})`,
     ...buckets.flatMap(({ check }) => check),
     ...countAndDeny('rate', 'too_fast', 503),
@@ -164,21 +167,22 @@ function formatBucket(
   index: number,
 ): { readonly check: readonly string[]; readonly restart: string } {
   const intervalMs = (per === 'second' ? 1000 : 60_000) / requests;
-  // Up to 10,000 requests a second, an interval has at least 100 ticks, so rounding changes the rate by less than 1 %.
+  // Times are counted in ticks, which are fractions of a millisecond. Up to 10,000 requests a second, an interval has
+  // at least 100 ticks, so rounding changes the rate by less than 1 %.
   const ticksPerMs = Math.min(Math.ceil(100 / intervalMs), maxTicksPerMs);
   const interval = Math.max(Math.round(intervalMs * ticksPerMs), 1);
   const capacity = Math.min(burst * interval, maxCapacity);
   // A level above this has wrapped around from below zero.
-  const highest = capacity + maxThreads * interval + clockSlackMs * ticksPerMs;
+  const maxLevel = capacity + maxThreads * interval + clockSlackMs * ticksPerMs;
   // `start` is the start time with which the bucket would be empty now.
   const [start, level] = [`txn.start${index}`, `txn.level${index}`];
   return {
     check: [
       `http-request set-var(${start}) var(txn.admitted),mul(-${interval})`,
-      `http-request set-var(${start}) date(0,ms),mul(${ticksPerMs}),add(${start}),${wrap}`,
-      `http-request set-var(${level}) var(txn.bucket),table_gpt(${index},${bucketTable}),sub(${start}),${wrap} if { var(txn.admitted) -m int gt 0 }`,
-      `acl too_fast var(${level}) -m int ${capacity + 1}:${highest}`,
+      `http-request set-var(${start}) date(0,ms),mul(${ticksPerMs}),add(${start}),${wrapTo32Bits}`,
+      `http-request set-var(${level}) var(txn.bucket),table_gpt(${index},${bucketTable}),sub(${start}),${wrapTo32Bits} if { var(txn.admitted) -m int gt 0 }`,
+      `acl too_fast var(${level}) -m int ${capacity + 1}:${maxLevel}`,
     ],
-    restart: `http-request sc-set-gpt(${index},1) var(${start}) if !{ var(${level}) -m int le ${highest} }`,
+    restart: `http-request sc-set-gpt(${index},1) var(${start}) if !{ var(${level}) -m int le ${maxLevel} }`,
   };
 }

@@ -25,36 +25,38 @@ export const relaxParser = [
 /**
  * The checks that every request passes before it is routed. Each case that they reject would let a client mislead a
  * server or bypass the routes.
+ *
  * Most requests are ordinary: they have nothing that a check would reject or change. One test finds them, and they skip
- * the checks. So a new check needs its case in `ordinaryTests`.
- * @param early the rules that precede the checks. An ordinary request has `txn.path` by then, and without trusted
+ * the checks. So a new check needs its case in `ordinaryTests`. `txn.asked` is the hostname from the Host header.
+ * @param earlyRules the rules that precede the checks. An ordinary request has `txn.path` by then, and without trusted
  * proxies it is ready for a server.
  */
-export function requestRules(input: RequestInput, early: readonly string[]): readonly string[] {
+export function requestRules(input: RequestInput, earlyRules: readonly string[]): readonly string[] {
   const { port, scheme, trustsProxies } = input;
   const unlessOrdinary = (action: string, ...tests: readonly string[]) =>
     ['http-request', action, 'if !ordinary', ...tests].join(' ');
   const reject = (...tests: readonly string[]) => unlessOrdinary('deny deny_status 400', ...tests);
   const isWebSocket = '{ var(txn.websocket) -m bool }';
-  const origin = [`x-forwarded-proto ${scheme}`, `x-forwarded-port ${port}`];
-  const identity = ['x-forwarded-for %[src]', ...origin];
+  const originHeaders = [`x-forwarded-proto ${scheme}`, `x-forwarded-port ${port}`];
+  const clientHeaders = ['x-forwarded-for %[src]', ...originHeaders];
   // The name of this header matches `clientHeaderPattern`, so a client cannot forge it, even on a listener without
   // client certificates.
-  const certificate =
+  const certificateRules =
     input.checksClients === true
       ? [
           'http-request set-header x-forwarded-tls-client-cert %[ssl_c_der,base64] if { ssl_c_used } { ssl_c_verify 0 }',
         ]
       : [];
   return [
-    // An HTTP/2 request always has an absolute URL, from which HAProxy takes its Host.
+    // `one_host` matches a request whose URL cannot name another host than its Host header. An HTTP/2 request always
+    // has an absolute URL, from which HAProxy takes its Host.
     'acl one_host fc_http_major eq 2',
     'acl one_host url -m beg /',
     `http-request set-var(txn.path) path if ${ordinaryTests(trustsProxies).join(' ')}`,
     'acl ordinary var(txn.path) -m found',
-    ...(trustsProxies ? [] : identity.map((header) => `http-request add-header ${header}`)),
-    ...certificate,
-    ...early,
+    ...(trustsProxies ? [] : clientHeaders.map((header) => `http-request add-header ${header}`)),
+    ...certificateRules,
+    ...earlyRules,
     // The target host must be unambiguous.
     reject('!{ req.fhdr_cnt(host) 1 }'),
     reject(`!{ req.fhdr(host) -m reg '^${validHost}$' }`),
@@ -79,14 +81,14 @@ export function requestRules(input: RequestInput, early: readonly string[]): rea
       ? [
           ...trustedProxyRules,
           ...setForwardedOrigin(scheme),
-          ...origin.map((header) => `http-request set-header ${header}${unlessForwarded}`),
+          ...originHeaders.map((header) => `http-request set-header ${header}${unlessForwarded}`),
         ]
       : // Only the L7 switch may identify the client. This also removes what was added above.
         [
           `del-header '^${clientHeaderPattern}$' -m reg`,
-          ...identity.map((header) => `add-header ${header}`),
+          ...clientHeaders.map((header) => `add-header ${header}`),
         ].map((action) => unlessOrdinary(action))),
-    ...certificate,
+    ...certificateRules,
     unlessOrdinary('set-var(txn.unusual) bool(true)'),
     // From here on, every request counts as ordinary.
     unlessOrdinary('set-var(txn.path) path'),
@@ -138,10 +140,13 @@ type Headers = readonly (readonly [name: string, value: string])[];
  * Returns the headers that routes see after `requestRules`, except for the address of the client. If there are trusted
  * proxies, the request is taken to come from one.
  */
-export function headersForRoutes(sent: Headers, { port, scheme, trustsProxies }: RequestInput): Headers {
+export function headersForRoutes(
+  sentHeaders: Headers,
+  { port, scheme, trustsProxies }: RequestInput,
+): Headers {
   const isAboutClient = new RegExp(`^${clientHeaderPattern}$`);
   const isAllowedFromProxy = new RegExp(`^${proxyHeaderPattern}`);
-  const kept = sent.filter(
+  const kept = sentHeaders.filter(
     ([name]) => !isAboutClient.test(name) || (trustsProxies && isAllowedFromProxy.test(name)),
   );
   const listOf = (name: string) =>
@@ -171,7 +176,7 @@ const trustedProxyRules = [
   `http-request del-header '^(?!${proxyHeaderPattern})${clientHeaderPattern}$' -m reg if trusted`,
   'http-request set-var(txn.client) src',
   'http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-1) if trusted { req.hdr_ip(x-forwarded-for,-1) -m found }',
-  // Some servers read only one line, and others reject several.
+  // `txn.chain` joins all lines of X-Forwarded-For, because some servers read only one line, and others reject several.
   'http-request set-var(txn.chain) req.fhdr(x-forwarded-for)',
   `http-request set-var(txn.chain) ${joinLines('x-forwarded-for')} if { req.fhdr_cnt(x-forwarded-for) gt 1 }`,
   'http-request set-header x-forwarded-for "%[var(txn.chain)], %[src]" if { var(txn.chain) -m len gt 0 }',

@@ -1,7 +1,7 @@
 /**
- * Routes see a normalized path and query. Servers get the original, because a signature may cover its bytes. Servers
- * also differ in how they interpret a path, so the other interpretations are stored too, and routing checks that none
- * of them bypasses a protected rule.
+ * Routes see a normalized path and query. Servers get the original, which is kept in `txn.sent`, because a signature
+ * may cover its bytes. Servers also differ in how they interpret a path, so the other interpretations are stored too,
+ * and routing checks that none of them bypasses a protected rule (one with a login, for example).
  */
 import { normalizePath } from '#gateway/pure';
 
@@ -41,7 +41,10 @@ export const hasLaxPath = '{ var(txn.lax) -m found }';
  */
 export const hasMergedPath = '{ var(txn.merged) -m found }';
 
-/** @param reject returns a rule that rejects an unusual request if all tests match */
+/**
+ * Returns the rules that check and normalize the path. The ACL `ordinary` matches requests that need none of this.
+ * @param reject returns a rule that rejects a request if it is not ordinary and all tests match
+ */
 export function normalizeTarget(reject: (...tests: readonly string[]) => string): readonly string[] {
   return [
     reject(String.raw`{ url -m reg '[\x00-\x20#]' }`),
@@ -72,7 +75,7 @@ export const restoreTarget = 'http-request set-pathq %[var(txn.sent)] if { var(t
  * If `normalizeTarget` rejects a path, returns the reason as text that continues "the path …". Otherwise returns
  * undefined.
  */
-export function rejectPath(path: string): string | undefined {
+export function findPathProblem(path: string): string | undefined {
   if (badEscape.test(path)) return 'has a "%" without two hexadecimal digits';
   return new RegExp(parentOrNul).test(normalizePath(path)) ? 'has a segment "..", or a NUL byte' : undefined;
 }

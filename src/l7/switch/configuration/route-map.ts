@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { compareText, splitIntoChunks } from '#base';
 import { listOutcomes, type Decision, type HostTable } from '../routes/route-table.ts';
-import { divideParts } from '../routes/share.ts';
-import { Tally, type Step } from '../routes/tally.ts';
+import { toPercentages } from '../routes/share.ts';
+import { Tally, type UseDelta } from '../routes/tally.ts';
 import { formatCondition } from './conditions.ts';
 
 /** The backends that share the requests of a match, by number. */
@@ -38,13 +38,14 @@ export interface ConditionList {
   readonly isByLength?: boolean;
 }
 
-/** Keys and values. They can change without a reload, but condition lists cannot. */
+/** The keys and values of the map. They can change without a reload, but condition lists cannot. */
 export type Entries = readonly (readonly [string, string])[];
 
 /** A host of a listener, or one of its paths. */
 export interface MapLocation {
   /** The first listener has number 1. */
   readonly listener: number;
+  /** A hostname of its routes, such as `*.example.org`. */
   readonly host: string;
   /** Undefined for the host itself. */
   readonly path?: string | undefined;
@@ -87,7 +88,7 @@ export class RouteMap<Outcome> {
   readonly #rows = new Map<string, MapRow<Outcome>>();
   /** The decisions that `commit` has to write, by key. */
   readonly #pending = new Map<string, Required<Pick<MapRow<Outcome>, 'location' | 'decision'>>>();
-  readonly #lists = new Tally<{
+  readonly #listUses = new Tally<{
     readonly listener: number;
     readonly conditions: Conditions;
     /** Whether the list tests the path and leads to a protected rule, as in `ConditionList`. */
@@ -95,7 +96,7 @@ export class RouteMap<Outcome> {
     readonly isByLength: boolean;
   }>();
   readonly #weightSplits = new Tally<readonly number[]>();
-  #numbers: ReadonlyMap<string, number> = new Map();
+  #listNumbers: ReadonlyMap<string, number> = new Map();
   #conditionLists: readonly ConditionList[] = [];
 
   /** @param sharesOf need not know the numbers of backends before `commit` */
@@ -103,13 +104,13 @@ export class RouteMap<Outcome> {
     this.#sharesOf = sharesOf;
   }
 
-  /** @param owner the host name of its listener, if the port has several */
-  addHost(location: MapLocation, owner: string | undefined): void {
+  /** @param listenerHostname the hostname of the Gateway listener that the host belongs to, if the port has several */
+  addHost(location: MapLocation, listenerHostname: string | undefined): void {
     const hostKey = hostKeyOf(location);
     const entries: Entries = [[`h/${hostKey}`, location.host]];
     this.#rows.set(`h/${hostKey}`, {
       location,
-      entries: owner === undefined ? entries : [...entries, [`l/${hostKey}`, owner]],
+      entries: listenerHostname === undefined ? entries : [...entries, [`l/${hostKey}`, listenerHostname]],
     });
   }
 
@@ -131,7 +132,7 @@ export class RouteMap<Outcome> {
       this.#countList(this.#rows.get(key), -1);
       this.#countList(row, 1);
     }
-    if (this.#lists.commit().haveKeysChanged) {
+    if (this.#listUses.commit().haveKeysChanged) {
       this.#numberLists();
       for (const [key, { location, decision }] of this.#rows)
         if (
@@ -157,9 +158,10 @@ export class RouteMap<Outcome> {
     return { rows: [...this.#rows.values()], conditionLists: this.#conditionLists };
   }
 
+  /** Adds (`step` 1) or removes (-1) one use of the condition list of a decision. */
   #countList(
     { location, decision }: Omit<MapRow<Outcome>, 'entries'> = {},
-    step: Step,
+    step: UseDelta,
     isByLength = false,
   ): void {
     if (location === undefined || decision === undefined) return;
@@ -176,21 +178,21 @@ export class RouteMap<Outcome> {
       hasGuard: hasProtectedRule,
       isByLength,
     };
-    this.#lists.count(JSON.stringify(use), use, step);
+    this.#listUses.count(JSON.stringify(use), use, step);
   }
 
-  #countWeightSplits(row: MapRow<Outcome> | undefined, step: Step): void {
+  #countWeightSplits(row: MapRow<Outcome> | undefined, step: UseDelta): void {
     for (const parts of row?.weightSplits ?? [])
       this.#weightSplits.count(`w/${parts.join('-')}`, parts, step);
   }
 
   #numberLists(): void {
     const lists = [
-      ...Map.groupBy(this.#lists.values.values(), ({ conditions, isByLength }) =>
+      ...Map.groupBy(this.#listUses.values.values(), ({ conditions, isByLength }) =>
         JSON.stringify([conditions, isByLength]),
       ),
     ].toSorted(([a], [b]) => compareText(a, b));
-    this.#numbers = new Map(lists.map(([key], index) => [key, index + 1]));
+    this.#listNumbers = new Map(lists.map(([key], index) => [key, index + 1]));
     this.#conditionLists = lists.map(([, uses]) => ({
       conditions: uses[0]?.conditions ?? [],
       listeners: new Set(uses.map(({ listener }) => listener)),
@@ -210,22 +212,22 @@ export class RouteMap<Outcome> {
         tag === undefined ? `b${backend}` : `${isUntimed === true ? 'u' : ''}b${backend}@${tag}@${tenant}`,
       );
       if (names.length < 2) return names[0] ?? 'none';
-      const parts = divideParts(shares.map(({ weight }) => weight));
+      const parts = toPercentages(shares.map(({ weight }) => weight));
       weightSplits.push(parts);
       return [`s${parts.join('-')}`, ...names].join(':');
     };
     const format = (name: string, part: Decision<Outcome>): readonly [value: string, rest: Entries] => {
-      const mark = part.ignoresCase ? 'i' : '';
+      const casePrefix = part.ignoresCase ? 'i' : '';
       const otherwise = formatShares(part.otherwise);
-      if (part.conditional.length === 0) return [mark + otherwise, []];
-      const number = this.#numbers.get(JSON.stringify([conditionsOf(part), part !== decision]));
+      if (part.conditional.length === 0) return [casePrefix + otherwise, []];
+      const number = this.#listNumbers.get(JSON.stringify([conditionsOf(part), part !== decision]));
       const outcomes = part.conditional.map(({ outcome }) => formatShares(outcome));
-      return splitDecision(name, `${mark}c${number}|${otherwise}`, outcomes);
+      return splitDecision(name, `${casePrefix}c${number}|${otherwise}`, outcomes);
     };
     const [value, rest] = format(key, decision);
     if (decision.byLength === undefined) return { entries: [[key, value], ...rest], weightSplits };
-    const [byLength, more] = format(`!${key}`, decision.byLength);
-    return { entries: [[key, `!${byLength}!${value}`], ...rest, ...more], weightSplits };
+    const [byLength, byLengthRest] = format(`!${key}`, decision.byLength);
+    return { entries: [[key, `!${byLength}!${value}`], ...rest, ...byLengthRest], weightSplits };
   }
 }
 
@@ -277,8 +279,11 @@ function splitDecision(
   if (others.length === 0) return [`${head}|${first}`, []];
   // The name of the continuation depends only on the key, because the map may be replaced between the lookup of a
   // decision and that of its continuation.
-  const more = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
-  return [`${head}|${first}|${more}`, others.map((part, index) => [`${more}/${index + 1}`, part] as const)];
+  const continuationKey = `m/${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
+  return [
+    `${head}|${first}|${continuationKey}`,
+    others.map((part, index) => [`${continuationKey}/${index + 1}`, part] as const),
+  ];
 }
 
 function conditionsOf({ conditional }: Decision<unknown>): Conditions {

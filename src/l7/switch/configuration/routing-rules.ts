@@ -1,7 +1,7 @@
 import { splitIntoChunks } from '#base';
-import { exactEnding } from '../routes/route-table.ts';
-import { shareParts } from '../routes/share.ts';
-import { withPath } from './conditions.ts';
+import { exactKeySuffix } from '../routes/route-table.ts';
+import { partsPerSplit } from '../routes/share.ts';
+import { withPathVariable } from './conditions.ts';
 import { hadDotSegments, hasLaxPath, hasMergedPath, restoreTarget } from './request-target.ts';
 import { protectedMark, outcomesInEntry, type ConditionList } from './route-map.ts';
 import { grpcNamespaceAcl, liftClientTimeouts } from './timeouts.ts';
@@ -10,10 +10,12 @@ import { grpcNamespaceAcl, liftClientTimeouts } from './timeouts.ts';
  * Formats the frontend rules that find the backend of a request in the route map (`route-map.ts`). `txn.asked` holds
  * the host that the client has named, and `txn.host` the hostname or wildcard of the map that matches it. `txn.to`
  * first holds the decision for the path, and finally the backend. Its first letter says what it is: `b` a backend, `s`
- * a split by weight, `c` a list of conditions, `u` a backend without client timeouts; a leading `i` ignores case.
+ * a split by weight, `c` a list of conditions, `u` a backend without client timeouts, `n` none; a leading `i` ignores
+ * case.
+ *
  * A protected rule turns some clients away, for example by a login. Servers interpret paths in different ways (see
  * `request-target.ts`), so a request is rejected if another interpretation of its path belongs to a protected rule that
- * it would miss.
+ * it would miss. The lax interpretation drops the parameters of segments, and merges repeated separators.
  */
 export const mapFile = 'routes.map';
 /** The Gateway API limits a rule to this many backends. */
@@ -56,7 +58,7 @@ const rankVariables: DecisionVariables = { to: 'to', other: 'other' };
 const lengthVariables: DecisionVariables = { to: byLength('to'), other: byLength('other') };
 
 const hasBackend = '{ var(txn.to) -m beg b }';
-const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
+const lookUp = (key: string, converter = 'map_str') => `${key},${converter}(${mapFile})`;
 
 /**
  * The normalized path, the path with its `.` segments, the path as lenient servers read it, and the path as nginx reads
@@ -65,9 +67,10 @@ const lookUp = (key: string, how = 'map_str') => `${key},${how}(${mapFile})`;
 type PathVariant = 'path' | 'dotted' | 'lax' | 'merged';
 
 const keyOf = (listener: number, host: 'asked' | 'host', path: PathVariant = 'path') =>
-  `str(p/${listener}/),concat(,txn.${host}),concat(,txn.${path},${exactEnding})`;
-const findDecision = (...place: Parameters<typeof keyOf>) => lookUp(keyOf(...place), 'map_beg');
-const findInLowerCase = (...place: Parameters<typeof keyOf>) => lookUp(`${keyOf(...place)},lower`, 'map_beg');
+  `str(p/${listener}/),concat(,txn.${host}),concat(,txn.${path},${exactKeySuffix})`;
+const findDecision = (...keyParts: Parameters<typeof keyOf>) => lookUp(keyOf(...keyParts), 'map_beg');
+const findInLowerCase = (...keyParts: Parameters<typeof keyOf>) =>
+  lookUp(`${keyOf(...keyParts)},lower`, 'map_beg');
 
 /** Must precede all other rules for requests. */
 export const setRequestedHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
@@ -80,7 +83,7 @@ export const setRequestedHost = 'http-request set-var(txn.asked) req.fhdr(host),
 export function earlyRules(input: RoutingInput): readonly string[] {
   const { listener, isShared, hasStreams, trustsProxies } = input;
   if (trustsProxies) return findHost(input, 'http-request', 'txn');
-  const usualTimeout = hasStreams ? [`!${grpcNamespaceAcl}`] : [];
+  const hasUsualTimeout = hasStreams ? [`!${grpcNamespaceAcl}`] : [];
   const allowSingle = (host: 'asked' | 'host') =>
     [
       'http-request allow if ordinary',
@@ -88,19 +91,20 @@ export function earlyRules(input: RoutingInput): readonly string[] {
         ? [`{ ${lookUp(`str(l/${listener}/),concat(,txn.${host})`)},strcmp(sess.listener) 0 }`]
         : []),
       `{ ${findDecision(listener, host)},set-var(txn.to) -m beg b }`,
-      ...usualTimeout,
+      ...hasUsualTimeout,
     ].join(' ');
-  const isPair = [`{ var(txn.to) -m reg '^s[0-9]+-[0-9]+:b[^:]+:b' }`, ...usualTimeout].join(' ');
-  const take = (nth: number) => `{ var(txn.to),field(${nth + 1},:),set-var(txn.to) -m found }`;
+  const isPair = [`{ var(txn.to) -m reg '^s[0-9]+-[0-9]+:b[^:]+:b' }`, ...hasUsualTimeout].join(' ');
+  const selectBackend = (nth: number) => `{ var(txn.to),field(${nth + 1},:),set-var(txn.to) -m found }`;
+  // `txn.first` is the percentage of the first of the two backends.
   const allowPair = [
     `http-request set-var(txn.first) var(txn.to),field(1,-),bytes(1) if { var(txn.to) -m beg s } ${isPair}`,
-    `http-request allow if { var(txn.first) -m found } { rand(${shareParts}),sub(txn.first) lt 0 } ${take(1)}`,
-    `http-request allow if { var(txn.first) -m found } ${take(2)}`,
+    `http-request allow if { var(txn.first) -m found } { rand(${partsPerSplit}),sub(txn.first) lt 0 } ${selectBackend(1)}`,
+    `http-request allow if { var(txn.first) -m found } ${selectBackend(2)}`,
   ];
   const allowCaseless = (host: 'asked' | 'host') =>
     [
       'http-request allow if { var(txn.to) -m beg ib }',
-      ...usualTimeout,
+      ...hasUsualTimeout,
       `{ ${findInLowerCase(listener, host)},set-var(txn.lower) -m beg ib }`,
       '{ var(txn.lower),bytes(1),set-var(txn.to) -m found }',
     ].join(' ');
@@ -117,14 +121,14 @@ export function earlyRules(input: RoutingInput): readonly string[] {
 /** Finds the backend of a request in the map that `RouteMap` describes. */
 export function routingRules(input: RoutingInput): readonly string[] {
   const { listener, conditionLists, isShared, hasStreams } = input;
-  const isDone = hasStreams ? `${hasBackend} !${grpcNamespaceAcl}` : hasBackend;
-  const isPlain = `${isDone} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${lengthVariables.to}) -m found }`;
+  const hasFinalBackend = hasStreams ? `${hasBackend} !${grpcNamespaceAcl}` : hasBackend;
+  const isFullyRouted = `${hasFinalBackend} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${lengthVariables.to}) -m found }`;
   const isUnprotected = `!${isProtectedIn('to')}`;
-  const allowPlain = [
+  const allowFullyRouted = [
     // A request whose rule is already protected needs no decision by length.
     `http-request unset-var(txn.${lengthVariables.to}) if ${isProtectedIn('to')} ${hasBackend}`,
-    `${restoreTarget} ${isPlain}`,
-    `http-request allow if ${isPlain}`,
+    `${restoreTarget} ${isFullyRouted}`,
+    `http-request allow if ${isFullyRouted}`,
   ];
   const lists = conditionLists
     .map((list, index) => ({ ...list, number: index + 1 }))
@@ -139,13 +143,13 @@ export function routingRules(input: RoutingInput): readonly string[] {
       : []),
     ...setDecisionVariable(listener, 'path', 'to'),
     // Most requests have their backend by now, and can skip the conditions and shares of other routes.
-    ...allowPlain,
+    ...allowFullyRouted,
     ...comparePathVariants(listener),
     ...runConditions(
       lists.filter(({ isByLength }) => isByLength !== true),
       rankVariables,
     ),
-    ...allowPlain,
+    ...allowFullyRouted,
     `http-request deny deny_status 400 if ${laxPathBypassesProtection(rankVariables)}`,
     ...runConditions(
       lists.filter(({ isByLength }) => isByLength),
@@ -168,9 +172,9 @@ function setDecisionVariable(listener: number, path: PathVariant, variable: stri
   const set = `http-request set-var(txn.${variable})`;
   const exists = `if { var(txn.${path}) -m found }`;
   const isInLowerCase = `{ ${findInLowerCase(listener, 'host', path)},field(-1,!),set-var(txn.lower) -m beg i }`;
-  const isFinal = `{ ${findDecision(listener, 'host', path)},set-var(txn.${variable}_entry),field(-1,!),set-var(txn.${variable}) -m beg b c s u n }`;
+  const isCaseSensitive = `{ ${findDecision(listener, 'host', path)},set-var(txn.${variable}_entry),field(-1,!),set-var(txn.${variable}) -m beg b c s u n }`;
   return [
-    `${set} var(txn.lower) ${exists} !${isFinal} ${isInLowerCase}`,
+    `${set} var(txn.lower) ${exists} !${isCaseSensitive} ${isInLowerCase}`,
     `${set} var(txn.${variable}),bytes(1) if { var(txn.${variable}) -m beg i }`,
     `http-request set-var(txn.${byLength(variable)}) var(txn.${variable}_entry),field(2,!) if { var(txn.${variable}_entry) -m beg ! }`,
   ];
@@ -199,8 +203,9 @@ function runConditions(lists: readonly NumberedList[], order: DecisionVariables)
 }
 
 /**
- * Rejects a request if another interpretation of its path would change the protection. Leaves the decision for the lax
- * interpretation in `txn.other`.
+ * Rejects a request if another interpretation of its path would change the protection. The decision for the path with
+ * its `.` segments goes to `txn.literal`, that for the lax path to `txn.other`, and that for nginx's path to
+ * `txn.third`. `txn.other` is used again later.
  */
 function comparePathVariants(listener: number): readonly string[] {
   const reject = 'http-request deny deny_status 400 if';
@@ -215,8 +220,8 @@ function comparePathVariants(listener: number): readonly string[] {
     // the request is rejected.
     ...setDecisionVariable(listener, 'merged', 'third'),
     `${reject} ${bypassesProtection('third')} || ${hasMergedPath} ${isProtectedIn('third')} { ${findInLowerCase(listener, 'host', 'merged')},field(-1,!) -m beg ic }`,
-    // A mismatch in the decisions by length is only noted, because it matters only if the request's rule turns out to
-    // be unprotected.
+    // A mismatch in the decisions by length is only noted, in `txn.misread`, because it matters only if the request's
+    // rule turns out to be unprotected.
     ...['literal', 'other', 'third'].map(
       (variable) =>
         `http-request set-var(txn.misread) bool(true) if ${bypassesProtection(byLength(variable), lengthVariables.to)}`,
@@ -234,23 +239,39 @@ function conditionRules(
   { number: list, hasProtectedRule = false, to, other }: NumberedList & DecisionVariables,
   nth: number,
 ): readonly string[] {
-  const dotted = withPath('dotted', tests);
+  const dotted = withPathVariable('dotted', tests);
   const isUndecided = (variable: string) => `var(txn.${variable}) -m beg c${list}|`;
-  const decide = (variable: string, some: readonly string[], chain: string) =>
-    chainTests(some, isUndecided(variable), chain, `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`);
+  const decide = (variable: string, conditionTests: readonly string[], chain: string) =>
+    chainTests(
+      conditionTests,
+      isUndecided(variable),
+      chain,
+      `set-var(txn.${variable}) ${outcomeOf(variable, nth)}`,
+    );
   return [
     ...decide(to, tests, `${list}.${nth}`),
     ...(dotted ? chainTests(dotted, isUndecided(to), `${list}.${nth}.dotted`, 'deny deny_status 400') : []),
-    ...(hasProtectedRule ? decide(other, withPath('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
+    ...(hasProtectedRule ? decide(other, withPathVariable('lax', tests) ?? tests, `${list}.${nth}.lax`) : []),
   ];
 }
 
-/** Returns one rule, or a chain of rules if there are many tests. Each records for the next that its tests matched. */
-function chainTests(tests: readonly string[], first: string, chain: string, last: string): readonly string[] {
+/**
+ * Returns one rule, or a chain of rules if there are many tests. Each records in `txn.held` for the next that its tests
+ * have matched.
+ * @param firstTest a test that only the first rule has
+ * @param chain a name that is unique to this chain
+ * @param finalAction the action if all tests match
+ */
+function chainTests(
+  tests: readonly string[],
+  firstTest: string,
+  chain: string,
+  finalAction: string,
+): readonly string[] {
   return (tests.length === 0 ? [[]] : splitIntoChunks(tests, maxTestsPerRule)).map(
     (part, step, { length }) => {
-      const soFar = step === 0 ? first : `var(txn.held) -m str ${chain}.${step}`;
-      const action = step === length - 1 ? last : `set-var(txn.held) str(${chain}.${step + 1})`;
+      const soFar = step === 0 ? firstTest : `var(txn.held) -m str ${chain}.${step}`;
+      const action = step === length - 1 ? finalAction : `set-var(txn.held) str(${chain}.${step + 1})`;
       return `http-request ${action} if { ${soFar} } ${part.join(' ')}`;
     },
   );
@@ -259,8 +280,8 @@ function chainTests(tests: readonly string[], first: string, chain: string, last
 /** Returns the expression that reads the outcome of the nth condition from a decision. */
 function outcomeOf(variable: string, nth: number): string {
   if (nth < outcomesInEntry) return `var(txn.${variable}),field(${nth + 3},|)`;
-  const more = `var(txn.${variable}),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
-  return `${lookUp(more)},field(${(nth % outcomesInEntry) + 1},|)`;
+  const continuationKey = `var(txn.${variable}),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
+  return `${lookUp(continuationKey)},field(${(nth % outcomesInEntry) + 1},|)`;
 }
 
 interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabels'> {
@@ -271,14 +292,16 @@ interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabel
 /** Routes a connection by SNI. A connection with an unknown name is rejected. */
 export function connectionRules(input: ConnectionInput): readonly string[] {
   const { listener, terminatesTls } = input;
-  const when = 'tcp-request content';
+  const phase = 'tcp-request content';
   return [
-    ...(terminatesTls ? [] : ['tcp-request inspect-delay 5s', `${when} reject if !{ req.ssl_hello_type 1 }`]),
-    `${when} set-var(txn.asked) ${terminatesTls ? 'ssl_fc_sni' : 'req.ssl_sni'},lower,rtrim(.)`,
-    ...findHost(input, when, 'txn'),
-    `${when} set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host,/)`)}`,
-    ...chooseShare(when),
-    `${when} reject if !{ var(txn.to) -m beg b }`,
+    ...(terminatesTls
+      ? []
+      : ['tcp-request inspect-delay 5s', `${phase} reject if !{ req.ssl_hello_type 1 }`]),
+    `${phase} set-var(txn.asked) ${terminatesTls ? 'ssl_fc_sni' : 'req.ssl_sni'},lower,rtrim(.)`,
+    ...findHost(input, phase, 'txn'),
+    `${phase} set-var(txn.to) ${lookUp(`str(p/${listener}/),concat(,txn.host,/)`)}`,
+    ...chooseShare(phase),
+    `${phase} reject if !{ var(txn.to) -m beg b }`,
     'use_backend %[var(txn.to),field(1,@)]',
   ];
 }
@@ -300,15 +323,16 @@ function rejectMisdirected(input: RoutingInput): readonly string[] {
 /** Sets the variable `host` to the most specific hostname in the map that matches the variable `asked`. */
 function findHost(
   { listener, wildcardLabels }: Pick<RoutingInput, 'listener' | 'wildcardLabels'>,
-  when: RulePhase,
+  phase: RulePhase,
   scope: 'txn' | 'sess',
 ): readonly string[] {
   const depths = [...new Set([...defaultWildcardDepths, ...wildcardLabels])].toSorted((a, b) => b - a);
-  const set = (name: string, value: string) => `${when} set-var(${scope}.${name}) ${value}`;
+  const set = (name: string, value: string) => `${phase} set-var(${scope}.${name}) ${value}`;
   const isUnknown = `if !{ var(${scope}.host) -m found }`;
   return [
     set('host', lookUp(`str(h/${listener}/),concat(,${scope}.asked)`)),
-    // Otherwise, use the longest wildcard that matches the host.
+    // Otherwise, use the longest wildcard that matches the host. `above` is the host without its first label, and `end`
+    // the last labels of that.
     set('above', `var(${scope}.asked),field(2,.,0) ${isUnknown} { var(${scope}.asked) -m sub . }`),
     ...depths.flatMap((labels) => [
       set('end', `var(${scope}.above),field(-1,.,${labels}) ${isUnknown} { var(${scope}.above) -m found }`),
@@ -321,16 +345,19 @@ function findHost(
   ];
 }
 
-/** Picks a backend by weight. If the map is replaced between two lookups, the first backend serves the request. */
-function chooseShare(when: RulePhase): readonly string[] {
+/**
+ * Picks a backend by weight: `txn.parts` holds the percentages, `txn.number` a random number, and `txn.share` the
+ * position of the chosen backend. If the map is replaced between two lookups, the first backend serves the request.
+ */
+function chooseShare(phase: RulePhase): readonly string[] {
   return [
-    `${when} set-var(txn.parts) var(txn.to),field(1,:),bytes(1) if { var(txn.to) -m beg s }`,
-    `${when} set-var(txn.number) rand(${shareParts}) if { var(txn.parts) -m found }`,
-    `${when} set-var(txn.share) str(w/),concat(,txn.parts,/),concat(,txn.number),map_str(${mapFile},1) if { var(txn.parts) -m found }`,
+    `${phase} set-var(txn.parts) var(txn.to),field(1,:),bytes(1) if { var(txn.to) -m beg s }`,
+    `${phase} set-var(txn.number) rand(${partsPerSplit}) if { var(txn.parts) -m found }`,
+    `${phase} set-var(txn.share) str(w/),concat(,txn.parts,/),concat(,txn.number),map_str(${mapFile},1) if { var(txn.parts) -m found }`,
     ...Array.from(
       { length: maxShares },
       (_, index) =>
-        `${when} set-var(txn.to) var(txn.to),field(${index + 2},:) if { var(txn.share) -m str ${index + 1} }`,
+        `${phase} set-var(txn.to) var(txn.to),field(${index + 2},:) if { var(txn.share) -m str ${index + 1} }`,
     ),
   ];
 }

@@ -41,9 +41,11 @@ const isFromHttp1 = '{ fc_http_major eq 1 }';
 const hasConnectionAuth = '{ req.fhdr(authorization) -i -m beg NTLM Negotiate Nego2 }';
 /** The signature `NTLMSSP`, which Negotiate may wrap in SPNEGO. */
 const hasNtlmToken = '{ \'req.fhdr(authorization),word(2," "),b64dec,hex\' -m sub 4E544C4D53535000 }';
+/** `txn.alone` names a pool of server connections. A random name gives the request a connection of its own. */
 const needsOwnConnection = '{ var(txn.alone) -m found }';
 const closeOwnConnection = `http-request add-header connection close if ${needsOwnConnection}`;
-const noteLogin = `http-request set-var(sess.login,ifnotset) uuid if ${hasConnectionAuth}`;
+/** `sess.login` is a random id for a client connection that has sent an NTLM or Negotiate login. */
+const recordLogin = `http-request set-var(sess.login,ifnotset) uuid if ${hasConnectionAuth}`;
 const usePoolOfLogin = 'http-request set-var(txn.alone,ifnotset) var(sess.login)';
 
 /** Adds the directives that every backend for requests needs to those of its route. */
@@ -51,7 +53,7 @@ export function withConnectionRules(lines: readonly string[], hasServers: boolea
   const noRetry = `http-request disable-l7-retry if !${isIdempotent}`;
   // gRPC streams are slow by nature, and all calls are POSTs that must share connections.
   if (lines.includes(streamTimeoutLine))
-    return [noRetry, ...lines, '.if version_atleast(3.0)', noteLogin, usePoolOfLogin, '.endif'];
+    return [noRetry, ...lines, '.if version_atleast(3.0)', recordLogin, usePoolOfLogin, '.endif'];
   // The connection is chosen after the filters, so that none can remove "Connection: close".
   return [noRetry, ...bufferBody, ...lines, ...(hasServers ? chooseConnection(lines) : [])];
 }
@@ -91,7 +93,7 @@ function chooseConnection(lines: readonly string[]): readonly string[] {
     ...(lines.includes(alwaysReuse) ? [] : [`http-request set-var(txn.alone) uuid if !${isIdempotent}`]),
     // HTTP/2 has no "Connection: close", so these connections stay idle until HAProxy purges them.
     ...(lines.includes(http2Line) ? ['default-server pool-max-conn 64'] : []),
-    noteLogin,
+    recordLogin,
     `http-request allow if !${needsOwnConnection} !{ var(sess.login) -m found }`,
     `http-request unset-var(txn.alone) if { var(sess.login) -m found } ${isFromHttp1}`,
     closeOwnConnection,

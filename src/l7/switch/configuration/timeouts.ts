@@ -17,8 +17,9 @@ const tenantOfRequest = 'var(txn.to),field(3,@)';
 /**
  * Defines the ACL `grpcNamespaceAcl` in a frontend. Before 3.0, HAProxy cannot set the client timeout per request, so
  * all requests of the port get the long one.
+ * @param tenants the short names of the namespaces that have a GRPCRoute on the port
  */
-export function declareStreams(tenants: readonly string[]): readonly string[] {
+export function declareGrpcNamespaces(tenants: readonly string[]): readonly string[] {
   if (tenants.length === 0) return [];
   return [
     ...splitIntoChunks(tenants, 50).map(
@@ -86,11 +87,11 @@ const connectMs = 5000;
 
 /** Limits each pause of a server. Before its headers the client then gets a 504, and after them a broken body. */
 export function formatTimeouts(timeouts: HttpRouteRule['timeouts']): readonly string[] {
-  const given = [timeouts?.request, timeouts?.backendRequest].flatMap((text) =>
+  const timeoutsMs = [timeouts?.request, timeouts?.backendRequest].flatMap((text) =>
     text === undefined ? [] : [parseDuration(text) || foreverMs],
   );
-  if (given.length === 0) return [];
-  const ms = Math.min(...given, foreverMs);
+  if (timeoutsMs.length === 0) return [];
+  const ms = Math.min(...timeoutsMs, foreverMs);
   return [`timeout server ${ms}ms`, `timeout connect ${Math.min(ms, connectMs)}ms`];
 }
 
@@ -118,8 +119,12 @@ export function formatRetries({
   const [totalMs = 0, attemptMs = 0] = [timeouts?.request, timeouts?.backendRequest].map((text) =>
     parseDuration(text ?? ''),
   );
-  const fitting = attemptMs === 0 ? 0 : Math.floor((totalMs || foreverMs) / attemptMs) - 1;
-  const count = Math.min(retry.attempts ?? defaultRetries, maxRetries, fitting > 0 ? fitting : Infinity);
-  const causes = ['conn-failure', 'empty-response', ...(fitting > 0 ? ['response-timeout'] : [])];
+  const fittingRetries = attemptMs === 0 ? 0 : Math.floor((totalMs || foreverMs) / attemptMs) - 1;
+  const count = Math.min(
+    retry.attempts ?? defaultRetries,
+    maxRetries,
+    fittingRetries > 0 ? fittingRetries : Infinity,
+  );
+  const causes = ['conn-failure', 'empty-response', ...(fittingRetries > 0 ? ['response-timeout'] : [])];
   return [`retries ${count}`, `retry-on ${[...causes, ...new Set(retry.codes)].join(' ')}`];
 }

@@ -41,33 +41,37 @@ export function allocateBackends(
   backends: readonly Backend[],
   changing: readonly number[] = last.map((_, index) => index + 1),
 ): readonly BackendAllocation[] {
-  const desired = new Map(backends.map((backend) => [backend.key, backend]));
-  const kept = [...last];
+  const unassigned = new Map(backends.map((backend) => [backend.key, backend]));
+  const updated = [...last];
   for (const number of changing) {
     const allocation = last[number - 1];
     if (allocation?.key === undefined) continue;
-    const backend = desired.get(allocation.key);
-    desired.delete(allocation.key);
-    kept[number - 1] =
+    const backend = unassigned.get(allocation.key);
+    unassigned.delete(allocation.key);
+    updated[number - 1] =
       backend === undefined
         ? { ...allocation, ...noBackend, slots: allocation.slots.map(() => undefined) }
         : { ...allocation, ...backendFieldsOf(backend), slots: slotsOf(backend, allocation.slots) };
   }
-  if (desired.size === 0 && last.length > 0) return kept;
+  if (unassigned.size === 0 && last.length > 0) return updated;
   // A section that has only just become free may still have in-flight requests, so it is not reused yet.
   const free = [...last.keys()].filter((index) => last[index]?.key === undefined);
-  const unplaced = [...desired.values()].filter((backend) => {
-    const fitting = free.findIndex((index) => fits(kept[index], backend));
-    const [index] = fitting < 0 ? [] : free.splice(fitting, 1);
-    const allocation = index === undefined ? undefined : kept[index];
+  const unplaced = [...unassigned.values()].filter((backend) => {
+    const freePosition = free.findIndex((index) => fits(updated[index], backend));
+    const [index] = freePosition < 0 ? [] : free.splice(freePosition, 1);
+    const allocation = index === undefined ? undefined : updated[index];
     if (index === undefined || allocation === undefined) return true;
-    kept[index] = { ...allocation, ...backendFieldsOf(backend), slots: slotsOf(backend, allocation.slots) };
+    updated[index] = {
+      ...allocation,
+      ...backendFieldsOf(backend),
+      slots: slotsOf(backend, allocation.slots),
+    };
     return false;
   });
-  if (unplaced.length === 0 && last.length > 0) return kept;
+  if (unplaced.length === 0 && last.length > 0) return updated;
   // A reload is needed anyway, so free sections can be redefined.
   const unused = new Set(free);
-  const allocations: BackendAllocation[] = kept.map((allocation, index) =>
+  const allocations: BackendAllocation[] = updated.map((allocation, index) =>
     unused.has(index)
       ? (newSectionFor(unplaced.shift()) ??
         (isLeftOut(allocation) || ingressHeaderLines.some((lines) => isSameList(lines, allocation.lines))
@@ -116,6 +120,7 @@ function withReserveSections(allocations: readonly BackendAllocation[]): readonl
   ];
 }
 
+/** The directives with which the backends of Ingresses begin, without and with trusted proxies. */
 const ingressHeaderLines = [false, true].map(formatIngressHeaders);
 
 function reserveSizeFor(allocations: readonly BackendAllocation[]): number {
@@ -123,6 +128,10 @@ function reserveSizeFor(allocations: readonly BackendAllocation[]): number {
   return Math.max(reserve.min, Math.ceil(used * reserve.share));
 }
 
+/**
+ * Whether the section is only a placeholder, which is left out of the configuration file so that later sections keep
+ * their numbers.
+ */
 function isLeftOut({ lines }: BackendAllocation): boolean {
   return lines[0] === omittedSectionLine;
 }
@@ -130,16 +139,16 @@ function isLeftOut({ lines }: BackendAllocation): boolean {
 /**
  * For a desired state that needs a reload, returns what the running HAProxy can get meanwhile: its sections with the
  * new servers. Their numbers, directives and slot counts stay. A backend whose filters change gets a new key, so it is
- * then found by its pool.
+ * then found by its `pool`, which identifies its group of servers.
  */
 export function withServersOf(
   running: readonly BackendAllocation[],
   desired: readonly BackendAllocation[],
 ): readonly BackendAllocation[] {
   const byKey = new Map(desired.map((section) => [section.key, section]));
-  const byServers = new Map(desired.map((section) => [section.pool, section]));
+  const byPool = new Map(desired.map((section) => [section.pool, section]));
   return running.map((old) => {
-    const next = byKey.get(old.key) ?? (old.pool === undefined ? undefined : byServers.get(old.pool));
+    const next = byKey.get(old.key) ?? (old.pool === undefined ? undefined : byPool.get(old.pool));
     if (old.key === undefined || next === undefined || next === old) return old;
     const { length } = old.slots;
     const servers = next.slots.filter((server) => server !== undefined);

@@ -1,4 +1,4 @@
-import { Tally, type Step } from '../routes/tally.ts';
+import { Tally, type UseDelta } from '../routes/tally.ts';
 import {
   allocateBackends,
   releaseSections,
@@ -16,18 +16,21 @@ type UsedResources = Pick<
 >;
 type Drains = Tally<readonly [server: string, drainMs: number]>;
 
-/** Tracks which backends, rules and servers the matches use, and gives the backends their numbers. */
+/**
+ * Tracks which backends, rules and servers the matches of routes use, and gives the backends their numbers. Each
+ * `Tally` counts the uses of its values, and drops a value with its last use.
+ */
 export class BackendUses {
   readonly #backends = new Tally<Backend>();
   readonly #rules = new Tally<RuleName>();
   readonly #serving: Drains = new Tally();
   readonly #leaving: Drains = new Tally();
   /** The servers in the slots of the last allocations. */
-  readonly #served = new Tally<true>();
+  readonly #serversInSlots = new Tally<true>();
   readonly #numbers = new Map<string, number>();
   readonly #quota: ServerQuota | undefined;
   #last: UsedResources;
-  #isNew = true;
+  #isFirstCommit = true;
 
   /** @param allocations those of the previous desired state */
   constructor(
@@ -58,7 +61,7 @@ export class BackendUses {
   }
 
   isServed(server: string): boolean {
-    return this.#served.values.has(server);
+    return this.#serversInSlots.values.has(server);
   }
 
   numberOf({ key }: Backend): number {
@@ -70,7 +73,7 @@ export class BackendUses {
    * @param drainMs the drain timeout at the listener of the match
    * @param step 1 to add, -1 to remove
    */
-  count(outcome: readonly WeightedBackend[], drainMs: number, step: Step): void {
+  count(outcome: readonly WeightedBackend[], drainMs: number, step: UseDelta): void {
     for (const { backend, rule } of outcome) {
       const { key, servers, leaving = [] } = backend;
       this.#backends.count(key, backend, step);
@@ -94,24 +97,26 @@ export class BackendUses {
       .flatMap((key) => this.#backends.values.get(key) ?? [])
       .map((backend) => quota?.apply(backend) ?? backend);
     const numbers = touched.flatMap((key) => this.#numbers.get(key) ?? []);
-    const allocated = releaseSections(allocateBackends(before, backends, this.#isNew ? undefined : numbers));
+    const allocated = releaseSections(
+      allocateBackends(before, backends, this.#isFirstCommit ? undefined : numbers),
+    );
     const allocations = quota === undefined ? allocated : shrinkSections(allocated);
     this.#index(before, allocations);
-    this.#isNew = false;
+    this.#isFirstCommit = false;
     this.#last = {
       allocations,
       limitedNamespaces: quota?.limited ?? last.limitedNamespaces,
       rules: this.#rules.commit().haveKeysChanged ? new Map(this.#rules.values) : last.rules,
-      serving: this.#serving.commit().haveKeysChanged ? findLongest(this.#serving) : last.serving,
-      leaving: this.#leaving.commit().haveKeysChanged ? findLongest(this.#leaving) : last.leaving,
+      serving: this.#serving.commit().haveKeysChanged ? findLongestTimeouts(this.#serving) : last.serving,
+      leaving: this.#leaving.commit().haveKeysChanged ? findLongestTimeouts(this.#leaving) : last.leaving,
     };
     return this.#last;
   }
 
   #index(before: readonly BackendAllocation[], after: readonly BackendAllocation[]): void {
-    const count = (allocation: BackendAllocation | undefined, step: Step): void => {
+    const count = (allocation: BackendAllocation | undefined, step: UseDelta): void => {
       for (const server of allocation?.slots ?? [])
-        if (server !== undefined) this.#served.count(server, true, step);
+        if (server !== undefined) this.#serversInSlots.count(server, true, step);
     };
     after.forEach((allocation, index) => {
       const old = before[index];
@@ -121,12 +126,12 @@ export class BackendUses {
       if (old?.key !== undefined) this.#numbers.delete(old.key);
       if (allocation.key !== undefined) this.#numbers.set(allocation.key, index + 1);
     });
-    this.#served.commit();
+    this.#serversInSlots.commit();
   }
 }
 
 /** A server that several Gateways use gets the longest drain timeout. */
-function findLongest(drains: Drains): ReadonlyMap<string, number> {
+function findLongestTimeouts(drains: Drains): ReadonlyMap<string, number> {
   const longest = new Map<string, number>();
   for (const [server, drainMs] of drains.values.values())
     longest.set(server, Math.max(drainMs, longest.get(server) ?? 0));

@@ -80,7 +80,10 @@ export interface WeightedBackend {
   };
 }
 
-/** One of the weighted backends of a rule, without its servers, whose weights change between translations. */
+/**
+ * A backend of a rule with its weight. It has only the names of the backend and not its servers, whose weights change
+ * between translations.
+ */
 export type NamedShare = Omit<WeightedBackend, 'backend'> & {
   readonly backend: Pick<Backend, 'name' | 'object' | 'changes'>;
 };
@@ -188,12 +191,18 @@ export function weighBackends(
   ];
 }
 
-function authBackendOf(found: FoundServers): Backend & { readonly authorizer: string } {
-  const protocol = formatProtocol(found, found.isHttp2 === true);
-  const { id, lines: authLines } = formatAuthorizer([found.key, ...protocol].join('\n'));
+function authBackendOf(foundServers: FoundServers): Backend & { readonly authorizer: string } {
+  const protocol = formatProtocol(foundServers, foundServers.isHttp2 === true);
+  const { id, lines: authLines } = formatAuthorizer([foundServers.key, ...protocol].join('\n'));
   const lines = [...authLines, ...protocol];
-  const servers = found.isDrained ? [] : found.servers;
-  return { ...serverFieldsOf(found), key: [found.key, ...lines].join('\n'), lines, servers, authorizer: id };
+  const servers = foundServers.isDrained ? [] : foundServers.servers;
+  return {
+    ...serverFieldsOf(foundServers),
+    key: [foundServers.key, ...lines].join('\n'),
+    lines,
+    servers,
+    authorizer: id,
+  };
 }
 
 function formatProtocol({ tls }: FoundServers, isHttp2: boolean): readonly string[] {
@@ -246,18 +255,18 @@ function shareRequests(
   }
   // The L7 switch's own error responses get the CORS headers too. Without them, a browser would report a forbidden
   // origin instead of the status.
-  const corsOf = (some: typeof filters) =>
+  const corsLinesOf = (candidateFilters: typeof filters) =>
     formatFilters(
-      some.filter(({ type }) => type === 'CORS'),
+      candidateFilters.filter(({ type }) => type === 'CORS'),
       context,
     );
-  const cors = corsOf(filters);
-  const found = backendRefs.map((ref, index) => {
+  const corsLines = corsLinesOf(filters);
+  const foundServers = backendRefs.map((ref, index) => {
     const { weight } = ref;
     const servers = serversOf(index);
     if (typeof servers === 'string')
       return {
-        backend: fixedResponse(missingStatus, servers, [...cors, ...corsOf(ref.filters)]),
+        backend: fixedResponse(missingStatus, servers, [...corsLines, ...corsLinesOf(ref.filters)]),
         weight,
         isDrained: false,
         isKept: false,
@@ -290,22 +299,25 @@ function shareRequests(
       isKept,
     };
   });
-  const weighed = found.filter(({ weight }) => weight > 0);
+  const withWeight = foundServers.filter(({ weight }) => weight > 0);
   // Servers that a user has drained give their share to the others, and keep the clients that have their cookie.
-  const serving = weighed.filter(({ isDrained }) => !isDrained);
-  const kept = found
+  const serving = withWeight.filter(({ isDrained }) => !isDrained);
+  const kept = foundServers
     .filter((share) => !serving.includes(share) && share.isKept)
     .map(({ backend }) => ({ backend, weight: 0 }));
   if (serving.length > 0) return [...serving, ...kept];
-  return weighed.length > 0
+  return withWeight.length > 0
     ? [
         {
-          backend: fixedResponse(503, 'All servers of this route are drained.', [drainedTag, ...cors]),
+          backend: fixedResponse(503, 'All servers of this route are drained.', [drainedTag, ...corsLines]),
           weight: 1,
         },
         ...kept,
       ]
-    : [{ backend: fixedResponse(missingStatus, 'This route has no backend.', cors), weight: 1 }, ...kept];
+    : [
+        { backend: fixedResponse(missingStatus, 'This route has no backend.', corsLines), weight: 1 },
+        ...kept,
+      ];
 }
 
 /**
@@ -317,7 +329,7 @@ export function weighConnections(
   { policy, allowList, denyList }: Pick<RuleContext, 'policy' | 'allowList' | 'denyList'>,
   serversOf: (index: number) => FoundServers | UnusableBackend,
 ): readonly WeightedBackend[] {
-  const found = backendRefs.flatMap((ref, index) => {
+  const foundServers = backendRefs.flatMap((ref, index) => {
     const { weight } = ref;
     const servers = serversOf(index);
     if (typeof servers === 'string') return [{ backend: rejectingBackend, weight }];
@@ -332,13 +344,13 @@ export function weighConnections(
     if (servers.isDrained && servers.leaving.length > 0) return [];
     return [{ backend: { ...serverFieldsOf(servers), key, lines }, weight: servers.isDrained ? 0 : weight }];
   });
-  return found.some(({ weight }) => weight > 0)
-    ? found
-    : [{ backend: rejectingBackend, weight: 1 }, ...found];
+  return foundServers.some(({ weight }) => weight > 0)
+    ? foundServers
+    : [{ backend: rejectingBackend, weight: 1 }, ...foundServers];
 }
 
-function serverFieldsOf(found: FoundServers): Omit<Backend, 'key' | 'lines'> {
-  const { key: pool, name, object, servers, weights, leaving } = found;
+function serverFieldsOf(foundServers: FoundServers): Omit<Backend, 'key' | 'lines'> {
+  const { key: pool, name, object, servers, weights, leaving } = foundServers;
   return { pool, name, object, servers, weights, leaving };
 }
 
@@ -349,8 +361,8 @@ const rejectingBackend: Backend = {
   servers: [],
 };
 
-function fixedResponse(status: number, text: string, cors: readonly string[]): Backend {
+function fixedResponse(status: number, text: string, leadingLines: readonly string[]): Backend {
   const line = `http-request return status ${status} content-type text/plain string "${text}\\n"`;
-  const lines = [...cors, line];
+  const lines = [...leadingLines, line];
   return { key: lines.join('\n'), name: `status ${status}`, lines, servers: [] };
 }

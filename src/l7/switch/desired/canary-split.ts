@@ -1,10 +1,11 @@
 import type { Canary, HttpRouteRule } from '#api';
 import type { RouteMatch } from '../routes/route-match.ts';
-import { divideFinely, shareParts } from '../routes/share.ts';
+import { divideFinely, partsPerSplit } from '../routes/share.ts';
 import type { FoundServers, UnusableBackend, WeightedBackend } from './backends.ts';
 
 /** The weighted backends that get the requests of a match. */
 type Outcome = readonly WeightedBackend[];
+/** One case of a match: the conditions that it adds (`variant`), and the backends that then get the request. */
 export type Variant = Pick<RouteMatch<Outcome>, 'variant' | 'outcome'>;
 
 /**
@@ -21,23 +22,25 @@ export function splitForCanary(
 ): readonly Variant[] {
   const isReady = typeof servers === 'object' && servers.isReady;
   const isUsed = isReady && !servers.isDrained;
+  // `parts` is the canary's share, out of `partsPerSplit`. A canary without a ready server also loses its sticky
+  // clients.
   const giveCanary = (parts: number): Outcome => {
-    const weights = isUsed ? [shareParts - parts, parts] : [1, 0];
+    const weights = isUsed ? [partsPerSplit - parts, parts] : [1, 0];
     const outcome = weigh(weights.map((share) => ({ weight: share, filters: [] })));
     return isReady
       ? outcome
       : outcome.map((share) => (share.weight > 0 ? share : { ...share, losesSessions: true }));
   };
-  const tested = tests.map(({ header, isForCanary }) => ({
+  const testVariants = tests.map(({ header, isForCanary }) => ({
     variant: { headers: [header] },
-    outcome: giveCanary(isForCanary ? shareParts : 0),
+    outcome: giveCanary(isForCanary ? partsPerSplit : 0),
   }));
-  if (total === shareParts) return [...tested, { outcome: giveCanary(weight) }];
-  // A split has only `shareParts` steps. For a finer weight, one in `shareParts` requests is drawn at random and gets a
+  if (total === partsPerSplit) return [...testVariants, { outcome: giveCanary(weight) }];
+  // A split has only `partsPerSplit` steps. For a finer weight, one in `partsPerSplit` requests is drawn at random and gets a
   // split of its own.
   const { drawn, usual } = divideFinely(weight / total);
   return [
-    ...tested,
+    ...testVariants,
     { variant: { headers: [], isDrawn: true }, outcome: giveCanary(drawn) },
     { outcome: giveCanary(usual) },
   ];

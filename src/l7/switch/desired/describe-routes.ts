@@ -1,5 +1,5 @@
 import { protectedMark, listTables } from '../configuration/route-map.ts';
-import { divideParts, shareParts } from '../routes/share.ts';
+import { toPercentages, partsPerSplit } from '../routes/share.ts';
 import type { Condition } from '../routes/route-match.ts';
 import { describePathKey, type Decision, type HostTable } from '../routes/route-table.ts';
 import type { NamedShare } from './backends.ts';
@@ -72,14 +72,14 @@ export function describeCondition(condition: Condition): string {
     ),
     ...queryParams.map(({ type, name, value }) => `?${name}${type === 'Exact' ? '=' : ' ~ '}${value}`),
     ...(cookie === undefined ? [] : [`cookie ${cookie}`]),
-    ...(isDrawn ? [`a chance of 1 in ${shareParts}`] : []),
+    ...(isDrawn ? [`a chance of 1 in ${partsPerSplit}`] : []),
   ].join(', ');
 }
 
-export function describeShares(all: readonly NamedShare[]): string {
-  const shares = all.filter(({ weight }) => weight > 0);
+export function describeShares(allShares: readonly NamedShare[]): string {
+  const shares = allShares.filter(({ weight }) => weight > 0);
   const [only, ...others] = shares;
   if (only === undefined || others.length === 0) return only?.backend.name ?? 'nothing';
-  const parts = divideParts(shares.map(({ weight }) => weight));
+  const parts = toPercentages(shares.map(({ weight }) => weight));
   return shares.map(({ backend }, index) => `${parts[index]} % ${backend.name}`).join(', ');
 }

@@ -4,10 +4,10 @@ import type { Rejection } from '#plan';
 import type { Configuration } from '../configuration/configuration.ts';
 import type { Listener, ListenerTls } from '../configuration/listener.ts';
 import type { MapRow } from '../configuration/route-map.ts';
-import { listenerOf } from '../routes/listener-hosts.ts';
+import { findListenerHostname } from '../routes/listener-hosts.ts';
 import type { FoundServers, NamedShare, RuleName } from './backends.ts';
 import type { BackendAllocation } from './backend-allocations.ts';
-import type { NameUse } from './named-servers.ts';
+import type { DnsNameUse } from './named-servers.ts';
 import type { RoutedPort } from './port-layers.ts';
 import type { BackendCheck } from './server-choice.ts';
 import type { WeightedPool } from './weighted-pools.ts';
@@ -32,10 +32,10 @@ export interface DesiredSwitchState {
   /** The checks of all real servers that get requests. */
   readonly checks: readonly BackendCheck[];
   /** The DNS names of backends. */
-  readonly names: readonly NameUse[];
+  readonly names: readonly DnsNameUse[];
   /** The backends of HTTP routes whose servers use HTTP/2. */
   readonly http2Backends: readonly Pick<FoundServers, 'name' | 'servers' | 'tls'>[];
-  /** The servers that have load-based weights. */
+  /** The groups of servers that have load-based weights. */
   readonly pools: readonly WeightedPool[];
   /** The drain timeout of each serving server, in milliseconds, by `198.51.100.11:8080`. */
   readonly serving: ReadonlyMap<string, number>;
@@ -57,7 +57,7 @@ export interface UsedCertificate extends Certificate {
 
 /**
  * Converts a frontend into the settings from which its configuration is formatted.
- * @param needs the settings that follow from its routes
+ * @param routeSettings the settings that follow from its routes
  */
 export function describeListener(
   {
@@ -68,30 +68,34 @@ export function describeListener(
     clientCheck,
     maxConnections,
     trustedProxies,
-    by,
+    routesBy,
     socket,
     formerSocket,
-    isDirect,
+    keepsClientAddress,
     proxySenders,
   }: RoutedPort,
-  needs: Pick<Listener, 'wildcardLabels' | 'streamTenants'>,
+  routeSettings: Pick<Listener, 'wildcardLabels' | 'streamTenants'>,
 ): Listener {
   return {
     name,
     port,
     binds,
     tls: certificates && { ...describeTls(certificates), ...(clientCheck && { clientCheck }) },
-    by,
+    routesBy,
     socket,
     ...(certificates && { formerSocket }),
     maxConnections,
-    ...(isDirect && { isDirect }),
+    ...(keepsClientAddress && { keepsClientAddress }),
     ...(proxySenders && { proxySenders }),
     trustedProxies: trustedProxies.map(formatCidr),
-    ...needs,
+    ...routeSettings,
   };
 }
 
+/**
+ * `certificates` is keyed by the hostname of each listener of the port. A name stays only with the most specific
+ * listener that matches it.
+ */
 function describeTls(certificates: NonNullable<RoutedPort['certificates']>): ListenerTls {
   const names = new Set(certificates.keys());
   // HAProxy presents the first certificate to clients without SNI.
@@ -105,7 +109,7 @@ function describeTls(certificates: NonNullable<RoutedPort['certificates']>): Lis
     certificates: ordered.flatMap(([listener, served]) =>
       served.map(({ file, hostNames }) => ({
         file,
-        hostNames: hostNames.filter((name) => listenerOf(name, names) === listener),
+        hostNames: hostNames.filter((name) => findListenerHostname(name, names) === listener),
         except: exactHostsWithCertificates.filter(
           (name) => name !== listener && hostNames.includes(name.replace(/^[^.]+/, '*')),
         ),

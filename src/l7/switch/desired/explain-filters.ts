@@ -36,11 +36,11 @@ export interface ExplainedTarget {
  * @param prefix the path prefix that the rule has matched
  */
 export function findTargetChanges(
-  all: readonly HttpRouteFilter[],
+  allFilters: readonly HttpRouteFilter[],
   prefix: string,
   actions: IngressActions = {},
 ): TargetChanges | undefined {
-  const filters = all.filter(({ urlRewrite, requestRedirect }) => urlRewrite ?? requestRedirect);
+  const filters = allFilters.filter(({ urlRewrite, requestRedirect }) => urlRewrite ?? requestRedirect);
   const replacesPrefix = filters.some(
     ({ urlRewrite, requestRedirect }) => (urlRewrite ?? requestRedirect)?.path?.type === 'ReplacePrefixMatch',
   );

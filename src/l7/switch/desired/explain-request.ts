@@ -1,11 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
 import { headersForRoutes } from '../configuration/request-rules.ts';
-import { mergeSlashes, toLaxPath, rejectPath, resolveDotSegments } from '../configuration/request-target.ts';
+import {
+  mergeSlashes,
+  toLaxPath,
+  findPathProblem,
+  resolveDotSegments,
+} from '../configuration/request-target.ts';
 import { listTables } from '../configuration/route-map.ts';
 import {
   findDecision,
   findTable,
-  findUnmet,
+  findUnmetTests,
   type FoundDecision,
   type SampleRequest,
 } from '../routes/find-rule.ts';
@@ -53,26 +58,29 @@ export function explainRequest(
   { configuration, rows }: Pick<DesiredSwitchState, 'configuration' | 'rows'>,
   query: RouteQuery,
 ): readonly RouteExplanation[] {
-  const all = configuration.listeners.flatMap(({ name: listener, port, tls, by, trustedProxies }, index) => {
-    const scheme = tls === undefined && by === 'Request' ? 'http' : 'https';
-    if (port !== query.port || scheme !== query.scheme) return [];
-    const table = findTable(listTables(rows, index + 1), query.host);
-    const trustsProxies = trustedProxies.length > 0;
-    const headers = headersForRoutes(query.headers, { port, scheme, trustsProxies });
-    const found = by === 'Request' ? explainPath(table, { ...query, headers }) : explainConnection(table);
-    return found === undefined ? [] : [{ listener, ...(table && { hostname: table.host }), ...found }];
-  });
+  const explanations = configuration.listeners.flatMap(
+    ({ name: listener, port, tls, routesBy, trustedProxies }, index) => {
+      const scheme = tls === undefined && routesBy === 'Request' ? 'http' : 'https';
+      if (port !== query.port || scheme !== query.scheme) return [];
+      const table = findTable(listTables(rows, index + 1), query.host);
+      const trustsProxies = trustedProxies.length > 0;
+      const headers = headersForRoutes(query.headers, { port, scheme, trustsProxies });
+      const found =
+        routesBy === 'Request' ? explainPath(table, { ...query, headers }) : explainConnection(table);
+      return found === undefined ? [] : [{ listener, ...(table && { hostname: table.host }), ...found }];
+    },
+  );
   // Listeners that share a port have entries for each other's hosts, but no paths for them. So those with a matching
   // path are preferred, then those with the host.
   const preferences = [
-    all.filter((explanation) => explanation.path ?? explanation.match),
-    all.filter((explanation) => explanation.hostname),
+    explanations.filter((explanation) => explanation.path ?? explanation.match),
+    explanations.filter((explanation) => explanation.hostname),
   ];
-  return preferences.find(({ length }) => length > 0) ?? all;
+  return preferences.find(({ length }) => length > 0) ?? explanations;
 }
 
 type Table = HostTable<readonly NamedShare[]>;
-type Found = FoundDecision<readonly NamedShare[]>;
+type PathDecision = FoundDecision<readonly NamedShare[]>;
 type RuleExplanation = Omit<RouteExplanation, 'listener' | 'hostname'>;
 
 /**
@@ -80,21 +88,23 @@ type RuleExplanation = Omit<RouteExplanation, 'listener' | 'hostname'>;
  * an Ingress may have a second decision, by the longest match instead of nginx's rank, which wins if only it is
  * protected.
  */
-function explainPath(table: Table | undefined, sent: RouteQuery): RuleExplanation {
-  const problem = rejectPath(sent.path);
+function explainPath(table: Table | undefined, sentRequest: RouteQuery): RuleExplanation {
+  const problem = findPathProblem(sentRequest.path);
   if (problem !== undefined) return { skipped: [], refusal: `400: the path ${problem}` };
-  const resolved = resolveDotSegments(sent.path);
-  const request = { ...sent, path: resolved ?? sent.path };
-  const [found, literal] = [request, sent].map(({ path }) => table && findDecision(table, path));
-  const isProtected = (candidate: Found | undefined): boolean =>
+  const resolved = resolveDotSegments(sentRequest.path);
+  const request = { ...sentRequest, path: resolved ?? sentRequest.path };
+  const [found, withDotSegments] = [request, sentRequest].map(
+    ({ path }) => table && findDecision(table, path),
+  );
+  const isProtected = (candidate: PathDecision | undefined): boolean =>
     candidate !== undefined && isProtectedOutcome(chooseOutcome(candidate.decision, request));
   const isUnprotected = !isProtected(found);
   const isAmbiguous =
     found === undefined ||
-    !isDeepStrictEqual(found.decision, literal?.decision) ||
+    !isDeepStrictEqual(found.decision, withDotSegments?.decision) ||
     (isUnprotected &&
-      literal?.byLength &&
-      !isDeepStrictEqual(found.byLength?.decision, literal.byLength.decision));
+      withDotSegments?.byLength &&
+      !isDeepStrictEqual(found.byLength?.decision, withDotSegments.byLength.decision));
   if (resolved !== undefined && isAmbiguous)
     return { skipped: [], refusal: '400: no rule has this path both with and without its "." segments' };
   if (table === undefined) return { skipped: [], refusal: '404: no route has this host' };
@@ -109,36 +119,40 @@ function explainPath(table: Table | undefined, sent: RouteQuery): RuleExplanatio
       refusal: `400: a server may read this path as ${protectedVariant}, which is protected`,
     };
   if (found === undefined) return { skipped: [], refusal: '404: no rule of this host has this path' };
-  const byRank = explainDecision(found, request, sent);
+  const byRank = explainDecision(found, request, sentRequest);
   if (!isUnprotected || found.byLength === undefined) return byRank;
-  const byLength = explainDecision(found.byLength, request, sent);
+  const byLength = explainDecision(found.byLength, request, sentRequest);
   const rejected = [byRank, byLength].find(({ refusal: rejection }) => rejection?.startsWith('400'));
   return rejected ?? (isProtected(found.byLength) ? byLength : byRank);
 }
 
 /** @param request the request as it was sent, but without the `.` segments of its path */
-function explainDecision({ path, decision }: Found, request: RouteQuery, sent: RouteQuery): RuleExplanation {
+function explainDecision(
+  { path, decision }: PathDecision,
+  request: RouteQuery,
+  sentRequest: RouteQuery,
+): RuleExplanation {
   const skipped: ExplainedRule[] = [];
   for (const { condition, outcome } of decision.conditional) {
-    const unmet = findUnmet(condition, request);
-    if (isAlwaysTrue(unmet))
+    const unmetCondition = findUnmetTests(condition, request);
+    if (isAlwaysTrue(unmetCondition))
       return {
         path,
         skipped,
-        match: { ...describeMatch(outcome, condition), ...describeTarget(outcome, sent) },
+        match: { ...describeMatch(outcome, condition), ...describeTarget(outcome, sentRequest) },
       };
-    if (request.path !== sent.path && isAlwaysTrue(findUnmet(condition, sent)))
+    if (request.path !== sentRequest.path && isAlwaysTrue(findUnmetTests(condition, sentRequest)))
       return { path, skipped, refusal: '400: a rule matches this path only with its "." segments' };
     // The random draw that refines a canary's weight is not listed as a skipped rule. The description of the canary has
     // that weight.
-    if (!unmet.isDrawn) skipped.push(describeRule(outcome, unmet));
+    if (!unmetCondition.isDrawn) skipped.push(describeRule(outcome, unmetCondition));
   }
   return decision.otherwise === undefined
     ? { path, skipped, refusal: '404: the request fails the conditions of every rule' }
     : {
         path,
         skipped,
-        match: { ...describeMatch(decision.otherwise), ...describeTarget(decision.otherwise, sent) },
+        match: { ...describeMatch(decision.otherwise), ...describeTarget(decision.otherwise, sentRequest) },
       };
 }
 
@@ -148,7 +162,7 @@ function explainDecision({ path, decision }: Found, request: RouteQuery, sent: R
  */
 function findProtectedVariant(
   request: RouteQuery,
-  find: (path: string) => Found | undefined,
+  find: (path: string) => PathDecision | undefined,
 ): string | undefined {
   const ownDecision = find(request.path)?.decision;
   const [lax, merged] = [toLaxPath(request.path), mergeSlashes(request.path)];
@@ -168,11 +182,12 @@ function findProtectedVariant(
 }
 
 function chooseOutcome(
-  { conditional, otherwise = [] }: Found['decision'],
+  { conditional, otherwise = [] }: PathDecision['decision'],
   request: RouteQuery,
 ): readonly NamedShare[] {
   return (
-    conditional.find(({ condition }) => isAlwaysTrue(findUnmet(condition, request)))?.outcome ?? otherwise
+    conditional.find(({ condition }) => isAlwaysTrue(findUnmetTests(condition, request)))?.outcome ??
+    otherwise
   );
 }
 
@@ -197,14 +212,14 @@ function describeMatch(
 
 /** If the backends of a rule have filters of their own, each result is named with its backend. */
 function describeTarget(outcome: readonly NamedShare[], request: RouteQuery): ExplainedTarget {
-  const all = outcome
+  const targets = outcome
     .filter(({ weight }) => weight > 0)
     .map(({ backend: { name, changes } }) => ({ name, ...(changes && explainTarget(changes, request)) }));
   const join = (field: keyof ExplainedTarget): ExplainedTarget => {
-    const isUniform = all.every((target) => target[field] === all[0]?.[field]);
+    const isUniform = targets.every((target) => target[field] === targets[0]?.[field]);
     const text = isUniform
-      ? all[0]?.[field]
-      : all
+      ? targets[0]?.[field]
+      : targets
           .flatMap((target) => (target[field] === undefined ? [] : `${target[field]} for ${target.name}`))
           .join(', ');
     return text === undefined ? {} : { [field]: text };

@@ -1,8 +1,8 @@
 import type { Listener } from '../configuration/listener.ts';
 import type { RouteMap } from '../configuration/route-map.ts';
-import { listenerOf } from '../routes/listener-hosts.ts';
-import { decide, type TableEdit } from '../routes/route-table.ts';
-import { Tally, type Step } from '../routes/tally.ts';
+import { findListenerHostname } from '../routes/listener-hosts.ts';
+import { buildDecision, type TableEdit } from '../routes/route-table.ts';
+import { Tally, type UseDelta } from '../routes/tally.ts';
 import type { BackendUses } from './backend-uses.ts';
 import type { WeightedBackend } from './backends.ts';
 import { describeListener } from './desired-state.ts';
@@ -11,8 +11,8 @@ import type { Matches, RoutedPort } from './port-layers.ts';
 type Outcome = readonly WeightedBackend[];
 
 /**
- * Puts the tables of the listeners of one frontend into the map. A request belongs to one listener by its host, and
- * sees only the routes of that listener.
+ * Puts the routing tables of the listeners of one frontend into HAProxy's route map. A request belongs to one listener
+ * by its host, and sees only the routes of that listener.
  */
 export class FrontendRoutes {
   readonly port: RoutedPort;
@@ -36,6 +36,7 @@ export class FrontendRoutes {
     this.#number = number;
     this.#map = map;
     this.#uses = uses;
+    // `handOvers` has a key for the hostname of each listener of the port.
     this.#listenerHostnames = port.handOvers.size < 2 ? undefined : new Set(port.handOvers.keys());
     // A listener without routes still gets an entry for its hostname, so that no less specific listener responds for
     // its hosts.
@@ -43,7 +44,7 @@ export class FrontendRoutes {
   }
 
   /** Adds (`step` 1) or removes (-1) what these matches use: their backends, and the long timeouts of gRPC. */
-  count(matches: Matches, step: Step): void {
+  count(matches: Matches, step: UseDelta): void {
     for (const { outcome } of matches) {
       this.#uses.count(outcome, this.port.drainMs, step);
       const tenant = outcome.find(({ backend }) => backend.hasStreams === true)?.rule?.tenant;
@@ -58,12 +59,12 @@ export class FrontendRoutes {
   edit(hostname: string, edits: readonly TableEdit<Outcome>[]): void {
     const names = this.#listenerHostnames;
     for (const { host, path, matches } of edits) {
-      if (names !== undefined && listenerOf(host, names) !== hostname) continue;
-      const place = { listener: this.#number, host, path };
+      if (names !== undefined && findListenerHostname(host, names) !== hostname) continue;
+      const location = { listener: this.#number, host, path };
       if (path === undefined) {
         if (names?.has(host) !== true) this.#countHost(host, hostname, matches === undefined ? -1 : 1);
-      } else if (matches === undefined) this.#map.remove(place);
-      else this.#map.setDecision(place, decide(matches));
+      } else if (matches === undefined) this.#map.remove(location);
+      else this.#map.setDecision(location, buildDecision(matches));
     }
   }
 
@@ -80,10 +81,10 @@ export class FrontendRoutes {
     return this.#listener;
   }
 
-  #countHost(host: string, hostname: string, step: Step): void {
-    const place = { listener: this.#number, host };
-    if (step > 0) this.#map.addHost(place, this.#listenerHostnames && hostname);
-    else this.#map.remove(place);
+  #countHost(host: string, hostname: string, step: UseDelta): void {
+    const location = { listener: this.#number, host };
+    if (step > 0) this.#map.addHost(location, this.#listenerHostnames && hostname);
+    else this.#map.remove(location);
     if (!host.startsWith('*.')) return;
     const labels = host.split('.').length - 1;
     this.#wildcardLabels.count(String(labels), labels, step);

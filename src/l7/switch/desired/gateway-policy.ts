@@ -1,7 +1,7 @@
 import { apiGroup, defaultCookieName, objectRefOf, type BalancingPolicyResource } from '#api';
 import { objectKey, type Cidr } from '#base';
 import type { GatewayClassRecord, GatewayRecord } from '#cluster';
-import { rejectProxySenders, type ClusterNetworkContext } from '#gateway';
+import { findProxySenderProblem, type ClusterNetworkContext } from '#gateway';
 import { requestFields } from '#gateway/pure';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 
@@ -13,17 +13,17 @@ export function requestPolicyOf(
   gatewayClass: GatewayClassRecord | undefined,
   policyBy: (key: string) => BalancingPolicyResource | undefined,
 ): RequestPolicy | undefined {
-  const found = findPolicies([gateway, gatewayClass], policyBy);
-  const [primary] = found;
+  const policies = findPolicies([gateway, gatewayClass], policyBy);
+  const [primary] = policies;
   if (primary === undefined) return undefined;
-  const source = found.find(({ spec }) => spec.requests !== undefined) ?? primary;
-  const { namespace, name, uid = `${namespace}-${name}` } = source.metadata;
+  const requestsPolicy = policies.find(({ spec }) => spec.requests !== undefined) ?? primary;
+  const { namespace, name, uid = `${namespace}-${name}` } = requestsPolicy.metadata;
   const fields = requestFields.flatMap((field) => {
-    const value = found.find(({ spec }) => spec[field] !== undefined)?.spec[field];
+    const value = policies.find(({ spec }) => spec[field] !== undefined)?.spec[field];
     return value === undefined ? [] : [[field, value] as const];
   });
   return {
-    id: found.map(({ metadata }) => objectKey(metadata)).join(' and '),
+    id: policies.map(({ metadata }) => objectKey(metadata)).join(' and '),
     object: objectRefOf(primary),
     cookieKey: uid.replaceAll('.', '_'),
     spec: Object.fromEntries(fields),
@@ -36,14 +36,14 @@ export function findProxySenders(
   context: ClusterNetworkContext,
 ): readonly Cidr[] | undefined {
   const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
-  return senders.length === 0 || rejectProxySenders(senders, context) !== undefined ? undefined : senders;
+  return senders.length === 0 || findProxySenderProblem(senders, context) !== undefined ? undefined : senders;
 }
 
 /**
  * Turns the session cookie on, for an Ingress that asks for affinity. The cookie's key is derived from the Gateway and
  * not from the Ingress, because the Ingresses of one host and Service would otherwise overwrite each other's cookie.
  */
-export function withSessions(
+export function withSessionCookie(
   policy: RequestPolicy | undefined,
   { namespace, name, uid }: GatewayRecord,
 ): RequestPolicy {

@@ -4,7 +4,7 @@ import { dnsBackendKey } from '#cluster';
 import type { Endpoints, FoundBackend, SwitchObjects } from './switch-objects.ts';
 
 /** A backend's use of a DNS name. */
-export interface NameUse {
+export interface DnsNameUse {
   readonly name: string;
   /** Undefined until the name is resolved. */
   readonly addresses: readonly IpAddress[] | undefined;
@@ -18,19 +18,19 @@ export interface NameUse {
  * Turns the addresses of a DNS name into servers. Whoever controls a name chooses its addresses, so each must pass the
  * same check (`mayServe`) as an address that a user writes.
  */
-export function findNamedServers(
+export function findDnsServers(
   { ref, port: { port } }: FoundBackend,
-  { name, addresses }: Pick<NameUse, 'name' | 'addresses'>,
+  { name, addresses }: Pick<DnsNameUse, 'name' | 'addresses'>,
   objects: Pick<SwitchObjects, 'mayServe'>,
-): { readonly endpoints: Endpoints; readonly use: NameUse } {
+): { readonly endpoints: Endpoints; readonly use: DnsNameUse } {
   const { namespace } = ref;
   const object = { kind: ref.isHost === true ? 'Host' : 'Service', namespace, name: ref.name };
   const allowed = addresses?.filter((ip) => objects.mayServe(namespace, { ip, port })) ?? [];
-  const rejected = addresses?.filter((ip) => !allowed.includes(ip)) ?? [];
+  const rejectedAddresses = addresses?.filter((ip) => !allowed.includes(ip)) ?? [];
   // A server with an address of each family must not count twice.
   const [family] = allowed.map(ipFamily).toSorted();
   const servers = allowed.filter((ip) => ipFamily(ip) === family).map((ip) => ({ ip, port }));
-  const missed = rejected.filter((ip) => family === undefined || ipFamily(ip) === family);
+  const missed = rejectedAddresses.filter((ip) => family === undefined || ipFamily(ip) === family);
   return {
     endpoints: { name: backendNameOf({ object, port }), object, servers },
     use: { name, addresses, object, port, missed },
@@ -38,13 +38,13 @@ export function findNamedServers(
 }
 
 /** The display name of the backend. */
-export function backendNameOf({ object, port }: Pick<NameUse, 'object' | 'port'>): string {
+export function backendNameOf({ object, port }: Pick<DnsNameUse, 'object' | 'port'>): string {
   return `${object.kind} ${objectKey(object)}:${port}`;
 }
 
 /** Returns a problem for each backend whose DNS name has no address, or addresses that it may not use. */
-export function listNameProblems(
-  names: readonly NameUse[],
+export function listDnsProblems(
+  names: readonly DnsNameUse[],
 ): readonly { readonly object: string; readonly message: string }[] {
   return names.flatMap((use) => {
     const message = describeProblem(use, use.missed.join(', '));
@@ -52,8 +52,11 @@ export function listNameProblems(
   });
 }
 
-/** Tells the controller of backends without any server. It lists no addresses, which may differ between lookups. */
-export function reportNameProblems(names: readonly NameUse[]): readonly (readonly [string, string])[] {
+/**
+ * Returns report entries that tell the controller of backends without any server. They list no addresses, because those
+ * may differ between lookups.
+ */
+export function reportDnsProblems(names: readonly DnsNameUse[]): readonly (readonly [string, string])[] {
   return names.flatMap((use) => {
     const problem =
       use.missed.length === use.addresses?.length ? describeProblem(use, 'an address') : undefined;
@@ -63,10 +66,10 @@ export function reportNameProblems(names: readonly NameUse[]): readonly (readonl
   });
 }
 
-const formatBackend = ({ object }: NameUse): string => `${object.kind} ${objectKey(object)}`;
+const formatBackend = ({ object }: DnsNameUse): string => `${object.kind} ${objectKey(object)}`;
 
 function describeProblem(
-  { name, addresses, object, port, missed }: NameUse,
+  { name, addresses, object, port, missed }: DnsNameUse,
   addressText: string,
 ): string | undefined {
   const start = `${name} resolves to`;

@@ -10,7 +10,7 @@ import {
   terminatesTls,
   findCertificateRefs,
   findClientCaRefs,
-  findOwnCertificateRef,
+  findBackendClientCertificate,
   validateListeners,
   clientValidationOf,
   isIngressRoute,
@@ -20,7 +20,7 @@ import {
 } from '#gateway';
 import { caCertificatesFile } from '../configuration/backend-tls.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
-import { joinCertificates, shareCertificates } from '../configuration/certificate-list.ts';
+import { joinCertificates, assignHostnames } from '../configuration/certificate-list.ts';
 import type { UsedCertificate } from './desired-state.ts';
 import { requestPolicyOf } from './gateway-policy.ts';
 import { layOutPort, type ListenerMode, type PortListener, type RoutedPort } from './port-layers.ts';
@@ -75,7 +75,7 @@ export function openPorts(
   };
   const caCertificates = new Map<string, string>();
   /** Returns undefined if there is no usable CA certificate. */
-  const useAuthorities = (gateway: GatewayRecord, listener: GatewayListener): string | undefined => {
+  const useClientCas = (gateway: GatewayRecord, listener: GatewayListener): string | undefined => {
     const pem = clientCasOf(gateway, listener, objects)
       .map((key) => objects.caCertificates(key) ?? '')
       .join('');
@@ -84,7 +84,7 @@ export function openPorts(
     caCertificates.set(file, pem);
     return file;
   };
-  const open = (gateway: GatewayRecord, listener: GatewayListener): OpenListener => {
+  const openListener = (gateway: GatewayRecord, listener: GatewayListener): OpenListener => {
     const usable = secretsOf(gateway, listener, objects).flatMap((file) => {
       const certificate = useCertificate(file, [listener.hostname]);
       return certificate === undefined ? [] : [{ file, hostNames: certificate.hostNames }];
@@ -95,8 +95,8 @@ export function openPorts(
     );
     const { hostname = '*', port } = listener;
     const mode = modeOf(listener);
-    const [validation, file] = [clientValidationOf(gateway, listener), useAuthorities(gateway, listener)];
-    const clientCertificateRef = findOwnCertificateRef(gateway, objects);
+    const [validation, file] = [clientValidationOf(gateway, listener), useClientCas(gateway, listener)];
+    const clientCertificateRef = findBackendClientCertificate(gateway, objects);
     return {
       gateway,
       listener,
@@ -106,7 +106,7 @@ export function openPorts(
       certificates:
         validation && file === undefined
           ? []
-          : joinCertificates(shareCertificates(usable, hostname), ingressCertificates),
+          : joinCertificates(assignHostnames(usable, hostname), ingressCertificates),
       clientCheck: validation && file !== undefined ? { file, isOptional: validation.isOptional } : undefined,
       clientCertificate:
         typeof clientCertificateRef === 'string' ? useCertificate(clientCertificateRef, [])?.pem : undefined,
@@ -122,18 +122,19 @@ export function openPorts(
     const listeners = port.listeners.flatMap(({ gateway, name, isClosed }): readonly OpenListener[] => {
       const listener = gateway.listeners.find((candidate) => candidate.name === name);
       if (listener === undefined) return [];
-      const opened = open(gateway, listener);
+      const opened = openListener(gateway, listener);
       return isClosed === true ? [{ ...opened, isClosed }] : withPassthroughHosts(opened, objects);
     });
     const policies = listeners.map(({ policy }) => policy);
     // Whether SNAT has ended for all Gateways of the port. A change of this flag reloads HAProxy, so connections that
     // still have SNAT stay with the old worker, and are never tested against a denylist.
-    const isDirect = listeners.every(({ gateway }) => objects.hasEndedSnat?.(gateway));
-    // Gateways can share a port only if they have the same senders, so the first one speaks for all.
+    const keepsClientAddress = listeners.every(({ gateway }) => objects.hasEndedSnat?.(gateway));
+    // Gateways can share a port only if they accept the PROXY protocol from the same senders, so those of the first one
+    // apply to all.
     const proxySenders = listeners[0] && objects.proxySendersOf(listeners[0].gateway);
     const settings = {
       ...applyPolicies(port, policies),
-      ...(isDirect && { isDirect }),
+      ...(keepsClientAddress && { keepsClientAddress }),
       ...(proxySenders && { proxySenders }),
     };
     return { listeners, frontends: layOutPort(settings, listeners) };
@@ -177,23 +178,29 @@ export function ingressSecretsOf(
 }
 
 /** Each host with `ssl-passthrough` is laid out like a TLS listener of its own. */
-function withPassthroughHosts(open: OpenListener, objects: SwitchObjects): readonly OpenListener[] {
-  const { gateway, listener, mode } = open;
+function withPassthroughHosts(openListener: OpenListener, objects: SwitchObjects): readonly OpenListener[] {
+  const { gateway, listener, mode } = openListener;
   const hasPassthrough =
     mode === 'HTTPS' &&
     objects.routesOf(objectKey(gateway)).some((route) => isIngressRoute(route) && route.ingress.passthrough);
   const hosts = hasPassthrough ? admissionOf(gateway, listener, objects)?.passthroughRoutes : undefined;
-  const passing = { ...open, mode: 'Passthrough', isPassthrough: true, certificates: [] } as const;
+  const passthroughListener = {
+    ...openListener,
+    mode: 'Passthrough',
+    isPassthrough: true,
+    certificates: [],
+  } as const;
   return [
-    ...(hosts?.has(open.hostname) === true ? [] : [open]),
+    ...(hosts?.has(openListener.hostname) === true ? [] : [openListener]),
     ...Array.from(hosts ?? [], ([hostname, passthroughRoute]) => ({
-      ...passing,
+      ...passthroughListener,
       hostname,
       passthroughRoute,
     })),
   ];
 }
 
+/** Returns which Secrets and passthrough hosts of Ingresses a listener has admitted. */
 function admissionOf(
   ...[gateway, listener, objects]: Parameters<typeof ingressSecretsOf>
 ): AttachedListener['ingresses'] {

@@ -14,7 +14,7 @@ export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
 /** An HAProxy frontend for the requests or connections of a port. */
 export interface RoutedPort extends Pick<
   Listener,
-  'by' | 'socket' | 'formerSocket' | 'isDirect' | 'proxySenders'
+  'routesBy' | 'socket' | 'formerSocket' | 'keepsClientAddress' | 'proxySenders'
 > {
   /** The display name. */
   readonly name: string;
@@ -58,7 +58,14 @@ export interface PortListener {
 
 type OpenPort = Pick<
   RoutedPort,
-  'name' | 'port' | 'binds' | 'isDirect' | 'proxySenders' | 'maxConnections' | 'trustedProxies' | 'drainMs'
+  | 'name'
+  | 'port'
+  | 'binds'
+  | 'keepsClientAddress'
+  | 'proxySenders'
+  | 'maxConnections'
+  | 'trustedProxies'
+  | 'drainMs'
 >;
 
 /**
@@ -69,28 +76,38 @@ type OpenPort = Pick<
 export function layOutPort(port: OpenPort, listeners: readonly PortListener[]): readonly RoutedPort[] {
   const serving = listeners.filter((listener) => isServing(listener));
   const modes = [...new Set(serving.map(({ mode }) => mode))].toSorted();
-  const [only, ...others] = modes;
-  if (only === undefined) return [];
+  const [firstMode, ...others] = modes;
+  if (firstMode === undefined) return [];
   if (others.length === 0)
-    return [{ ...port, ...serveBy(only, listeners), socket: undefined, formerSocket: socketOf(port, only) }];
+    return [
+      {
+        ...port,
+        ...frontendForMode(firstMode, listeners),
+        socket: undefined,
+        formerSocket: socketOf(port, firstMode),
+      },
+    ];
   const terminatingModes = modes.filter((mode) => mode !== 'Passthrough');
   const sockets = new Map<ListenerMode, string>(terminatingModes.map((mode) => [mode, socketOf(port, mode)]));
   const handOvers = new Map(
     listeners.map((listener): readonly [string, Matches] => {
       const { hostname, mode } = listener;
       const socket = sockets.get(mode);
-      return [hostname, socket === undefined || !isServing(listener) ? [] : [handOver(hostname, socket)]];
+      return [
+        hostname,
+        socket === undefined || !isServing(listener) ? [] : [handOverMatch(hostname, socket)],
+      ];
     }),
   );
   const served = serving.filter(({ mode }) => mode === 'Passthrough');
   return [
-    { ...port, handOvers, served, certificates: undefined, by: 'Name', socket: undefined },
+    { ...port, handOvers, served, certificates: undefined, routesBy: 'Name', socket: undefined },
     ...[...sockets].map(([mode, socket]) => ({
       ...port,
       name: `${port.name} ${mode}`,
       binds: [],
       maxConnections: undefined,
-      ...serveBy(mode, listeners),
+      ...frontendForMode(mode, listeners),
       socket,
     })),
   ];
@@ -104,10 +121,10 @@ function isServing({ mode, certificates, isClosed }: PortListener): boolean {
  * Returns the part of a frontend that serves the listeners of one mode. Listeners of other modes only reserve their
  * hosts in it.
  */
-function serveBy(
+function frontendForMode(
   mode: ListenerMode,
   listeners: readonly PortListener[],
-): Pick<RoutedPort, 'handOvers' | 'served' | 'certificates' | 'clientCheck' | 'by'> {
+): Pick<RoutedPort, 'handOvers' | 'served' | 'certificates' | 'clientCheck' | 'routesBy'> {
   const isServedHere = (listener: PortListener) => listener.mode === mode && isServing(listener);
   return {
     handOvers: new Map(listeners.map(({ hostname }) => [hostname, []])),
@@ -122,7 +139,7 @@ function serveBy(
             ]),
           )
         : undefined,
-    by: mode === 'HTTP' || mode === 'HTTPS' ? 'Request' : 'Name',
+    routesBy: mode === 'HTTP' || mode === 'HTTPS' ? 'Request' : 'Name',
   };
 }
 
@@ -137,7 +154,7 @@ function socketOf({ name, binds }: OpenPort, mode: ListenerMode): string {
   return `"unix@\${${socketFolderVariable}}/${hash}.sock"`;
 }
 
-function handOver(host: string, socket: string): Matches[number] {
+function handOverMatch(host: string, socket: string): Matches[number] {
   const lines = [tcpModeLine, `server own ${socket} send-proxy-v2 proxy-v2-options unique-id`];
   return {
     ...anyConnection,

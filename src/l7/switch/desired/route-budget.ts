@@ -42,7 +42,9 @@ export class RouteBudget implements GatewayUsage {
   }
 
   /**
+   * Adds a change of routes to the bound.
    * @param change.routes all routes with a match that can apply to one of the changed paths
+   * @param change.hasHttp whether the listener has an HTTPRoute
    * @param change.entries how many paths of all hosts have changed
    */
   charge(change: {

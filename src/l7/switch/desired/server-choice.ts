@@ -35,7 +35,7 @@ export interface ServerChoiceOptions {
   readonly isServed: (server: string) => boolean;
   /**
    * Whether a server counts as up when its check starts. It has the value of `isServed`, but matters only while the
-   * check is new.
+   * check is new, so reading it does not make the choice depend on it.
    */
   readonly beginsUp: (server: string) => boolean;
   readonly reject: (rejection: Rejection) => void;
@@ -66,20 +66,21 @@ export class ServerChoice {
     { quorum, panicThresholdPercent = 0 }: BalancingPolicyResource['spec'] = {},
   ): readonly string[] {
     const all = socketsOf(group);
-    const up = this.#healthy(group);
+    const up = this.#listHealthy(group);
     this.healthy = up;
     if (sorry !== undefined) {
-      const standby = this.#healthy(sorry);
+      const healthySorryServers = this.#listHealthy(sorry);
       const isUsed = (socket: string) => this.#options.isServed(socket);
-      const wasMet = socketsOf(sorry).some(isUsed) ? false : all.some(isUsed) ? true : undefined;
+      const wasQuorumMet = socketsOf(sorry).some(isUsed) ? false : all.some(isUsed) ? true : undefined;
       const members = all.map((socket) => ({ isUp: up.includes(socket), configuredWeight: 1 }));
-      if (!isQuorumMet(quorumOf(quorum), members, wasMet) && standby.length > 0) return standby;
+      if (!isQuorumMet(quorumOf(quorum), members, wasQuorumMet) && healthySorryServers.length > 0)
+        return healthySorryServers;
     }
     // If no server passes, the check is more likely wrong than all servers, so all are used.
     return up.length === 0 || isPanicking(panicThresholdPercent, up.length, all.length) ? all : up;
   }
 
-  #healthy(group: ServerGroup): readonly string[] {
+  #listHealthy(group: ServerGroup): readonly string[] {
     const { check } = group;
     if (check === undefined || !this.#canRun(check)) return socketsOf(group);
     return socketsOf({
@@ -96,8 +97,8 @@ export class ServerChoice {
       spec.script === undefined
         ? checkProblem(spec)
         : { path: ['script'], message: 'The L7 switch runs no scripts; use another check.' };
-    const found = probeSpecOf(spec);
-    const needsSecrets = found.ok && tlsReferences(found.spec?.tls) !== undefined;
+    const probeSpecResult = probeSpecOf(spec);
+    const needsSecrets = probeSpecResult.ok && tlsReferences(probeSpecResult.spec?.tls) !== undefined;
     if (problem === undefined && !needsSecrets) return true;
     this.#options.reject({
       object,

@@ -10,7 +10,7 @@ import {
 } from '../configuration/backend-tls.ts';
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import type { FoundServers, UnusableBackend } from './backends.ts';
-import { findNamedServers, type NameUse } from './named-servers.ts';
+import { findDnsServers, type DnsNameUse } from './named-servers.ts';
 import { formatSocket, ServerChoice, type ServerGroup, type WrittenCheck } from './server-choice.ts';
 import type { Endpoints, FoundBackend, SwitchObjects } from './switch-objects.ts';
 import { WeightedPools, usesLoadWeights, type WeightedPool, type WeightOf } from './weighted-pools.ts';
@@ -48,13 +48,14 @@ export interface ServerLookup {
   /** Health checks that cannot run. */
   readonly rejections: readonly Rejection[];
   /** The DNS names that the servers come from. */
-  readonly names: readonly NameUse[];
+  readonly names: readonly DnsNameUse[];
   /** The facts that this lookup has read. It is outdated when one of them has another value. */
   readonly dependencies: readonly FactDependency[];
 }
 
 interface FactDependency {
   readonly fact: Exclude<keyof LookupFacts, 'weightOf' | 'addressesOf'>;
+  /** The argument for which the fact was read: the id of a check, a server, or the name of a backend. */
   readonly subject: string;
   readonly value: boolean;
 }
@@ -94,7 +95,7 @@ class ServerFinder {
   readonly #hasLeft: ServerFacts['hasLeft'];
   readonly #addressesOf: ServerFacts['addressesOf'];
   readonly #hasHttp2WebSockets: (backend: string) => boolean;
-  readonly #names: NameUse[] = [];
+  readonly #names: DnsNameUse[] = [];
   readonly #choice: ServerChoice;
   readonly #pools: WeightedPools;
   readonly #caCertificates: (readonly [string, string])[] = [];
@@ -146,10 +147,10 @@ class ServerFinder {
     const container = policy?.spec.weightPolicy?.container;
     const resources = new Map(
       chosen.map((server) => {
-        const found = bySocket.get(server);
+        const endpoint = bySocket.get(server);
         return [
           server,
-          found?.resources && findApplicationContainer(found.resources, container, [found.port]),
+          endpoint?.resources && findApplicationContainer(endpoint.resources, container, [endpoint.port]),
         ];
       }),
     );
@@ -159,19 +160,21 @@ class ServerFinder {
     const leavingPods = hasSessions
       ? [...bySocket].flatMap(([server, { isLeaving }]) => (isLeaving === true ? [server] : []))
       : [];
+    // A user may have disabled all servers of the backend: `Drained` ends their sessions at the drain timeout, and
+    // `Quiesced` keeps them.
     const leaving = endpoints.state === 'Drained' ? chosen : leavingPods;
-    const gone = new Set(leaving.filter(this.#hasLeft));
+    const pastDrainTimeout = new Set(leaving.filter(this.#hasLeft));
     const isHttp2 = backend.port.appProtocol === 'kubernetes.io/h2c';
-    const kept = leavingPods.filter((server) => !gone.has(server));
+    const drainingPods = leavingPods.filter((server) => !pastDrainTimeout.has(server));
     return {
       key,
       name: endpoints.name,
       object: endpoints.object,
-      servers: [...chosen.filter((server) => !gone.has(server)), ...kept].toSorted(),
+      servers: [...chosen.filter((server) => !pastDrainTimeout.has(server)), ...drainingPods].toSorted(),
       weights:
-        kept.length === 0
+        drainingPods.length === 0
           ? weights
-          : { ...weights, ...Object.fromEntries(kept.map((server) => [server, 0])) },
+          : { ...weights, ...Object.fromEntries(drainingPods.map((server) => [server, 0])) },
       isDrained: endpoints.state !== undefined,
       isReady: this.#choice.healthy.some(
         (server) => chosen.includes(server) && bySocket.get(server)?.isLastResort !== true,
@@ -186,7 +189,7 @@ class ServerFinder {
   #endpointsOf(backend: FoundBackend, drainsOnCordon: boolean): Endpoints | undefined {
     const { externalName: name } = backend;
     if (name === undefined) return this.#objects.endpointsOf(backend, drainsOnCordon);
-    const { endpoints, use } = findNamedServers(
+    const { endpoints, use } = findDnsServers(
       backend,
       { name, addresses: this.#addressesOf?.(name) },
       this.#objects,

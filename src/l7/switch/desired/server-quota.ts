@@ -1,6 +1,6 @@
 import { defaultQuotas, type Quotas } from '#cluster';
 import { hashText } from '../configuration/balancing.ts';
-import { Tally, type Step } from '../routes/tally.ts';
+import { Tally, type UseDelta } from '../routes/tally.ts';
 import { countSlots, minSlots } from './backend-allocations.ts';
 import type { Backend, RuleName } from './backends.ts';
 
@@ -12,7 +12,7 @@ import type { Backend, RuleName } from './backends.ts';
 export class ServerQuota {
   /** The server slots that a namespace may have beyond the first eight of each backend. */
   readonly #slots: number;
-  readonly #large = new Tally<{ readonly namespace: string; readonly backend: Backend }>();
+  readonly #largeBackends = new Tally<{ readonly namespace: string; readonly backend: Backend }>();
   /** The maximum number of servers of each backend that cannot have all its servers, by the backend's key. */
   #caps: ReadonlyMap<string, number> = new Map();
   #limited: ReadonlyMap<string, number> = new Map();
@@ -27,17 +27,20 @@ export class ServerQuota {
   }
 
   /** Adds (`step` 1) or removes (-1) a rule's use of a backend. */
-  count(backend: Backend, rule: RuleName | undefined, step: Step): void {
+  count(backend: Backend, rule: RuleName | undefined, step: UseDelta): void {
     if (rule === undefined || backend.servers.length <= minSlots) return;
     const { namespace } = rule;
-    this.#large.count(`${namespace} ${backend.key}`, { namespace, backend }, step);
+    this.#largeBackends.count(`${namespace} ${backend.key}`, { namespace, backend }, step);
   }
 
   /** @returns the keys of the backends that get another number of servers than before */
   commit(): readonly string[] {
-    if (this.#large.commit().touched.length === 0) return [];
+    if (this.#largeBackends.commit().touched.length === 0) return [];
     const [before, caps, limited] = [this.#caps, new Map<string, number>(), new Map<string, number>()];
-    for (const [namespace, uses] of Map.groupBy(this.#large.values.values(), (use) => use.namespace)) {
+    for (const [namespace, uses] of Map.groupBy(
+      this.#largeBackends.values.values(),
+      (use) => use.namespace,
+    )) {
       const cap = findCap(
         uses.map(({ backend }) => backend),
         this.#slots,
@@ -61,9 +64,9 @@ export class ServerQuota {
     const cap = this.#caps.get(key) ?? Infinity;
     if (servers.length <= cap) return backend;
     const serving = servers.filter((server) => weights?.[server] !== 0);
-    const pool = serving.length > 0 ? serving : servers;
-    const start = Math.floor((hashText(key) / 2 ** 32) * pool.length);
-    const chosen = [...pool.slice(start), ...pool.slice(0, start)].slice(0, cap);
+    const candidates = serving.length > 0 ? serving : servers;
+    const start = Math.floor((hashText(key) / 2 ** 32) * candidates.length);
+    const chosen = [...candidates.slice(start), ...candidates.slice(0, start)].slice(0, cap);
     return { ...backend, servers: chosen.toSorted() };
   }
 }

@@ -59,7 +59,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
   // A default backend must lose against every rule. Routes are ordered by their timestamps as text, and the prefix
   // `ultimately` sorts after every date.
   const creationTimestamp = ingress?.isFallback === true ? `ultimately ${createdAt}` : createdAt;
-  const origin = { metadata: { namespace, name, creationTimestamp } };
+  const routeIdentity = { metadata: { namespace, name, creationTimestamp } };
   const object = { kind: writtenKindOf(route), namespace, name };
   if (route.kind === 'TLSRoute' || context.isPassthrough) {
     const backends = findBackends(route, objects);
@@ -67,12 +67,14 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
       serversOf(backends[index]),
     );
     const outcome = withRule(shares, object, 0);
-    return hosts.map((host) => ({ ...anyConnection, host, route: origin, source: route, outcome }));
+    return hosts.map((host) => ({ ...anyConnection, host, route: routeIdentity, source: route, outcome }));
   }
   const scheme = terminatesTls(listener) ? 'https' : 'http';
   const routeFields = {
-    route: origin,
+    route: routeIdentity,
     source: route,
+    // A route that takes all paths of its hosts hides the routes of wider hostnames (`hidesWider`). The matches of an
+    // Ingress are not inherited by narrower hostnames (`isForOwnHost`).
     hidesWider: takesAllPaths(route),
     ...(ingress && { isForOwnHost: true }),
   };
@@ -84,7 +86,8 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
       canary,
     } = record.kind === 'supported'
       ? record
-      : { rule: record.closed, backendRefs: [], authRefs: [], canary: undefined };
+      : // An unsupported rule keeps its matches in `closed`, without backends, so that their requests fail.
+        { rule: record.closed, backendRefs: [], authRefs: [], canary: undefined };
     if (rule === undefined) return [];
     const backends = findBackends({ kind, namespace, backendRefs }, objects);
     const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, objects).map((backend) =>
@@ -98,8 +101,8 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
     return rule.matches.flatMap((match, matchIndex) => {
       // The further matches of an Ingress's rule are variants of the first, such as its lower-case form. The prefix
       // that a rewrite replaces comes from the first.
-      const [written = match] = ingress ? rule.matches : [];
-      const prefix = written.path.type === 'PathPrefix' ? prefixOf(written) : '';
+      const [baseMatch = match] = ingress ? rule.matches : [];
+      const prefix = baseMatch.path.type === 'PathPrefix' ? prefixOf(baseMatch) : '';
       const isGrpc = kind === 'GRPCRoute';
       const ruleContext = {
         prefix,
@@ -116,8 +119,8 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
         const shares = weighBackends({ ...rule, backendRefs: weights }, ruleContext, (index) =>
           serversOf(backends[index]),
         );
-        const named = withRule(shares, object, ingress?.rule ?? ruleIndex, turnsClientsAway);
-        return extras ? named.map((share) => ({ ...share, ...extras })) : named;
+        const sharesWithRule = withRule(shares, object, ingress?.rule ?? ruleIndex, turnsClientsAway);
+        return extras ? sharesWithRule.map((share) => ({ ...share, ...extras })) : sharesWithRule;
       };
       const variants = canary
         ? splitForCanary(canary, serversOf(backends[1]), weigh)
@@ -126,7 +129,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
       const grpcField = ingress ? {} : { isGrpc };
       return hosts.flatMap((host) =>
-        keepSessions(
+        addCookieMatches(
           variants.map((variant) => ({
             ...routeFields,
             ...grpcField,
@@ -161,7 +164,7 @@ function extraFieldsOf(
  * cookie matches come first, and as in ingress-nginx also before the tests of a canary.
  * @param variants the matches for the tests of a canary, followed by the plain match
  */
-function keepSessions(variants: Matches): Matches {
+function addCookieMatches(variants: Matches): Matches {
   const match = variants.at(-1);
   if (!match || match.outcome.filter(({ backend }) => backend.authorizer === undefined).length < 2)
     return variants;

@@ -17,7 +17,7 @@ import { BackendUses } from './backend-uses.ts';
 import type { FoundServers, WeightedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { FrontendRoutes } from './frontend-routes.ts';
-import { withSessions } from './gateway-policy.ts';
+import { withSessionCookie } from './gateway-policy.ts';
 import { openPorts, type OpenListener, type RejectedCertificate } from './open-ports.ts';
 import type { Matches } from './port-layers.ts';
 import { reweigh } from './reweigh.ts';
@@ -50,6 +50,7 @@ export interface RouteChanges extends ListChanges<ServedRoute> {
 type Outcome = readonly WeightedBackend[];
 
 interface ListenerState {
+  /** The Gateway listener, with its port, policy and certificates. */
   readonly open: OpenListener;
   readonly table: RouteTable<Outcome>;
   /** Undefined if the listener serves no client. */
@@ -85,7 +86,7 @@ type LookupResults = Pick<
 export class Translation {
   readonly #objects: SwitchObjects;
   readonly #rejectedCertificates: readonly unknown[];
-  readonly #uses: BackendUses;
+  readonly #backendUses: BackendUses;
   readonly #map: RouteMap<Outcome>;
   readonly #frontends: readonly FrontendRoutes[];
   readonly #listeners: ReadonlyMap<GatewayRecord, readonly ListenerState[]>;
@@ -93,11 +94,15 @@ export class Translation {
   readonly #budgets = new Map<GatewayRecord, RouteBudget>();
   readonly #gateways: readonly GatewayRecord[];
   /** The Gateways with Ingresses, where any route can change who owns a host. */
-  readonly #withIngresses = new Set<GatewayRecord>();
-  readonly #fixed: Pick<DesiredSwitchState, 'secrets' | 'certificates' | 'sessionKeys'>;
+  readonly #gatewaysWithIngresses = new Set<GatewayRecord>();
+  /** The parts of the desired state that no update changes. */
+  readonly #fixedState: Pick<DesiredSwitchState, 'secrets' | 'certificates' | 'sessionKeys'>;
   /** The placements by their route, and by the key of each of its backends. */
   readonly #placements = new Map<ServedRoute | string, Set<Placement>>();
-  readonly #withLookups = new Set<Placement>();
+  /**
+   * The placements that have lookups. They are checked at each update, because a fact such as health may have changed.
+   */
+  readonly #placementsWithLookups = new Set<Placement>();
   /** The CA certificates that verify clients. */
   readonly #clientCas: LookupResults['caCertificates'];
   #lookupResults: LookupResults;
@@ -123,7 +128,7 @@ export class Translation {
     this.#clientCas = caCertificates;
     this.#lookupResults = collectLookupResults([], caCertificates);
     this.#rejectedCertificates = listRejected(facts);
-    this.#uses = uses;
+    this.#backendUses = uses;
     this.#map = map;
     this.#frontends = frontends.map((port, index) => new FrontendRoutes(port, index + 1, { map, uses }));
     for (const frontend of this.#frontends)
@@ -152,7 +157,7 @@ export class Translation {
     const certificates = new Map(
       [...secrets].flatMap(([file, { pem }]) => (files.has(file) ? [[file, pem]] : [])),
     );
-    this.#fixed = { secrets, certificates, sessionKeys: [] };
+    this.#fixedState = { secrets, certificates, sessionKeys: [] };
     this.#replace([], this.#admit(), { facts, isCharged: false });
     this.#desired = this.#commit(facts);
   }
@@ -178,32 +183,32 @@ export class Translation {
   #editTables({ removed, added, services }: RouteChanges, facts: RuntimeFacts): boolean {
     if (
       !isSameList(this.#rejectedCertificates, listRejected(facts)) ||
-      !this.#uses.hasAllocations(facts.allocations)
+      !this.#backendUses.hasAllocations(facts.allocations)
     )
       return false;
-    const gone = new Set(removed);
-    const lookupFacts = this.#withServed(facts);
+    const removedRoutes = new Set(removed);
+    const lookupFacts = this.#lookupFactsOf(facts);
     const outdated = [
       ...new Set([
         ...[...removed, ...services].flatMap((key) => [...(this.#placements.get(key) ?? [])]),
-        ...[...this.#withLookups].filter(({ lookups }) =>
+        ...[...this.#placementsWithLookups].filter(({ lookups }) =>
           lookups.some((lookup) => isOutdated(lookup, lookupFacts)),
         ),
       ]),
     ];
     const parents = new Set([...removed, ...added].flatMap(({ parentRefs }) => parentRefs.map(objectKey)));
-    const touched = this.#gateways.filter(
+    const touchedGateways = this.#gateways.filter(
       (gateway) =>
         parents.has(objectKey(gateway)) ||
         gateway.listeners.some(({ origin }) => origin !== undefined && parents.has(objectKey(origin.set))),
     );
-    if (touched.some((gateway) => this.#withIngresses.has(gateway))) return false;
+    if (touchedGateways.some((gateway) => this.#gatewaysWithIngresses.has(gateway))) return false;
     const wanted = [
-      ...outdated.filter(({ route }) => !gone.has(route)),
-      ...touched.flatMap((gateway) => this.#assign(gateway, this.#attach(gateway, added))),
+      ...outdated.filter(({ route }) => !removedRoutes.has(route)),
+      ...touchedGateways.flatMap((gateway) => this.#assign(gateway, this.#attach(gateway, added))),
     ];
     this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
-    const budgets = touched.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
+    const budgets = touchedGateways.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
     if (budgets.some(({ isKnown }) => !isKnown)) return false;
     return (
       budgets.length === 0 || isSurelyWithinQuotas(budgets, [...this.#budgets.values()], this.#objects.quotas)
@@ -212,24 +217,28 @@ export class Translation {
 
   /** Returns the routes of all Gateways that fit the quotas. */
   #admit(): readonly RouteAtListener[] {
-    const all = this.#gateways.map((gateway) => ({
+    const routesByGateway = this.#gateways.map((gateway) => ({
       gateway,
       listeners: this.#attach(gateway, this.#objects.routesOf(objectKey(gateway))),
     }));
-    const limited = this.#objects.isUnlimited === true ? [] : all;
-    for (const gatewayRoutes of limited)
+    const underQuotas = this.#objects.isUnlimited === true ? [] : routesByGateway;
+    for (const gatewayRoutes of underQuotas)
       this.#budgets.set(gatewayRoutes.gateway, new RouteBudget(gatewayRoutes, this.#objects.quotas));
-    const excess = findRoutesOverQuota(limited, this.#objects.quotas);
-    return all.flatMap((gatewayRoutes) =>
+    const routesOverQuota = findRoutesOverQuota(underQuotas, this.#objects.quotas);
+    return routesByGateway.flatMap((gatewayRoutes) =>
       this.#assign(
         gatewayRoutes.gateway,
-        closeRoutesOverQuota(gatewayRoutes.listeners, excess.get(gatewayRoutes), this.#objects.quotas),
+        closeRoutesOverQuota(
+          gatewayRoutes.listeners,
+          routesOverQuota.get(gatewayRoutes),
+          this.#objects.quotas,
+        ),
       ),
     );
   }
 
   #attach(gateway: GatewayRecord, routes: readonly ServedRoute[]): readonly AttachedListener[] {
-    if (routes.some(isIngressRoute)) this.#withIngresses.add(gateway);
+    if (routes.some(isIngressRoute)) this.#gatewaysWithIngresses.add(gateway);
     return attachRoutes(gateway, routes, {
       listeners: validateListeners(gateway, { hasSwitches: true }),
       labelsOf: (namespace) => this.#objects.labelsOf(namespace),
@@ -270,10 +279,10 @@ export class Translation {
   ): void {
     const before = Map.groupBy(outdated, ({ listener }) => listener);
     const after = Map.groupBy(wanted, ({ listener }) => listener);
-    const fresh = [...new Set([...before.keys(), ...after.keys()])].flatMap((listener) => {
+    const newPlacements = [...new Set([...before.keys(), ...after.keys()])].flatMap((listener) => {
       const { open, table, frontend, counts } = listener;
       const old = before.get(listener) ?? [];
-      const placed = this.#place(listener, after.get(listener) ?? [], facts);
+      const placed = this.#translateAtListener(listener, after.get(listener) ?? [], facts);
       const [removed, added] = [
         old.flatMap(({ matches }) => matches),
         placed.flatMap(({ matches }) => matches),
@@ -297,14 +306,14 @@ export class Translation {
       return placed;
     });
     for (const placement of outdated) this.#index(placement, 'delete');
-    for (const placement of fresh) this.#index(placement, 'add');
-    if ([...outdated, ...fresh].some(({ lookups }) => lookups.length > 0))
-      this.#lookupResults = collectLookupResults([...this.#withLookups], this.#clientCas);
+    for (const placement of newPlacements) this.#index(placement, 'add');
+    if ([...outdated, ...newPlacements].some(({ lookups }) => lookups.length > 0))
+      this.#lookupResults = collectLookupResults([...this.#placementsWithLookups], this.#clientCas);
   }
 
   #index(placement: Placement, action: 'add' | 'delete'): void {
     const { route, lookups } = placement;
-    if (lookups.length > 0) this.#withLookups[action](placement);
+    if (lookups.length > 0) this.#placementsWithLookups[action](placement);
     for (const key of [route, ...route.backendRefs.map(objectKey)]) {
       const placements = this.#placements.get(key) ?? new Set<Placement>();
       placements[action](placement);
@@ -313,19 +322,19 @@ export class Translation {
     }
   }
 
-  #place(
+  #translateAtListener(
     listener: ListenerState,
     wanted: readonly RouteAtListener[],
     facts: RuntimeFacts,
   ): readonly Placement[] {
     const { open } = listener;
-    const sources = { objects: this.#objects, facts: this.#withServed(facts) };
-    const known = new Map<string, ServerLookup>();
+    const sources = { objects: this.#objects, facts: this.#lookupFactsOf(facts) };
+    const lookupCache = new Map<string, ServerLookup>();
     return wanted.map(({ route }) => {
       const lookups = new Set<ServerLookup>();
       const isSticky =
         isIngressRoute(route) && route.rules.some((record) => ruleOf(record)?.actions?.isSticky);
-      const policy = isSticky ? withSessions(open.policy, open.gateway) : open.policy;
+      const policy = isSticky ? withSessionCookie(open.policy, open.gateway) : open.policy;
       const matches = translateRoute(route, {
         listener: open.listener,
         policy,
@@ -336,9 +345,9 @@ export class Translation {
         serversOf: (backend, isAuth = false) => {
           if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
           const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${isSticky} ${backend.ref.needsTls}`;
-          const caller = { ...open, policy: isAuth ? undefined : policy };
-          const lookup = known.get(key) ?? findServers(backend, caller, sources);
-          known.set(key, lookup);
+          const listenerContext = { ...open, policy: isAuth ? undefined : policy };
+          const lookup = lookupCache.get(key) ?? findServers(backend, listenerContext, sources);
+          lookupCache.set(key, lookup);
           if (!hasOnlyServers(lookup)) lookups.add(lookup);
           return lookup.servers;
         },
@@ -348,15 +357,15 @@ export class Translation {
   }
 
   #commit({ allocations: before, weightOf }: RuntimeFacts): DesiredSwitchState {
-    const uses = this.#uses.commit(before);
+    const uses = this.#backendUses.commit(before);
     const { rows, conditionLists } = this.#map.commit();
     const listeners = this.#frontends.map((frontend) => frontend.commit());
     const configuration = { listeners, conditionLists, backends: uses.allocations };
-    const desired = { ...this.#fixed, ...this.#lookupResults, ...uses, rows, configuration };
+    const desired = { ...this.#fixedState, ...this.#lookupResults, ...uses, rows, configuration };
     return desired.pools.length === 0 ? desired : reweigh(desired, weightOf);
   }
 
-  #withServed(facts: RuntimeFacts): LookupFacts {
+  #lookupFactsOf(facts: RuntimeFacts): LookupFacts {
     const { isUp, hasLeft, weightOf, addressesOf, hasHttp2WebSockets } = facts;
     return {
       isUp,
@@ -364,7 +373,7 @@ export class Translation {
       weightOf,
       addressesOf,
       hasHttp2WebSockets,
-      isServed: (server) => this.#uses.isServed(server),
+      isServed: (server) => this.#backendUses.isServed(server),
     };
   }
 }
@@ -409,14 +418,16 @@ function collectLookupResults(
   placements: readonly Placement[],
   clientCas: LookupResults['caCertificates'],
 ): LookupResults {
-  const all = [...new Set(placements.flatMap(({ lookups }) => lookups))];
+  const allLookups = [...new Set(placements.flatMap(({ lookups }) => lookups))];
   return {
-    checks: [...new Map(all.flatMap(({ checks }) => checks).map((check) => [check.id, check])).values()],
-    pools: [...new Map(all.flatMap(({ pools }) => pools).map((pool) => [pool.key, pool])).values()],
-    caCertificates: new Map([...clientCas, ...all.flatMap(({ caCertificates }) => caCertificates)]),
+    checks: [
+      ...new Map(allLookups.flatMap(({ checks }) => checks).map((check) => [check.id, check])).values(),
+    ],
+    pools: [...new Map(allLookups.flatMap(({ pools }) => pools).map((pool) => [pool.key, pool])).values()],
+    caCertificates: new Map([...clientCas, ...allLookups.flatMap(({ caCertificates }) => caCertificates)]),
     http2Backends: listHttp2Backends(placements),
-    rejections: all.flatMap(({ rejections }) => rejections),
-    names: [...new Map(all.flatMap(({ names }) => names).map((use) => [JSON.stringify(use), use]))]
+    rejections: allLookups.flatMap(({ rejections }) => rejections),
+    names: [...new Map(allLookups.flatMap(({ names }) => names).map((use) => [JSON.stringify(use), use]))]
       .toSorted(([a], [b]) => compareText(a, b))
       .map(([, use]) => use),
   };

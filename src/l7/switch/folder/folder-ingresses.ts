@@ -26,25 +26,25 @@ export function listIngresses(
   const classes = ingressClasses.map((resource) =>
     parseIngressClass({ ...resource, metadata: { ...resource.metadata } }),
   );
-  const keys = new Set(gateways.map(({ metadata }) => objectKey(metadata)));
+  const gatewayKeys = new Set(gateways.map(({ metadata }) => objectKey(metadata)));
   return ingresses.flatMap((resource) => {
     const ingress = recordOf(resource);
-    const found = findIngressClass(ingress.className, classes);
+    const ingressClass = findIngressClass(ingress.className, classes);
     const unserved = (severity: Rejection['severity'], message: string) => ({
       resource,
       routes: [],
       problems: [ingressProblem(resource, { reason: 'NoMatchingParent', message, severity })],
     });
-    if (found === undefined)
+    if (ingressClass === undefined)
       return unserved('warning', `It is not served, because the folder has no ${describeClass(ingress)}.`);
-    if (found.controller !== ingressController) return [];
-    if (found.gateway === undefined || !keys.has(found.gateway))
+    if (ingressClass.controller !== ingressController) return [];
+    if (ingressClass.gateway === undefined || !gatewayKeys.has(ingressClass.gateway))
       return unserved(
         'error',
-        `The parameters of IngressClass ${found.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
+        `The parameters of IngressClass ${ingressClass.name} name no Gateway of this folder; give them the apiGroup, kind, namespace and name of one.`,
       );
-    const context = { ...found.permissions, snatRemedy: snatRemedyOf(found.gateway) };
-    const { routes, problems, annotationProblems } = translateIngress(ingress, found.gateway, context);
+    const context = { ...ingressClass.permissions, snatRemedy: snatRemedyOf(ingressClass.gateway) };
+    const { routes, problems, annotationProblems } = translateIngress(ingress, ingressClass.gateway, context);
     return {
       resource,
       routes,
@@ -58,10 +58,10 @@ export function listIngresses(
 /** Locates a problem in the manifest of an Ingress. It is a warning if the Ingress is served in spite of it. */
 export function ingressProblem(
   resource: IngressResource,
-  { reason, message, severity: given }: Problem & { readonly severity?: Rejection['severity'] },
+  { reason, message, severity: explicitSeverity }: Problem & { readonly severity?: Rejection['severity'] },
   isInAnnotation = false,
 ): Rejection {
-  const severity = given ?? (isServedDespite({ reason }) ? 'warning' : 'error');
+  const severity = explicitSeverity ?? (isServedDespite({ reason }) ? 'warning' : 'error');
   const path = isInAnnotation ? ['metadata', 'annotations'] : ['spec'];
   return { object: objectRefOf(resource), path, severity, reason, message };
 }
@@ -84,6 +84,7 @@ const recordOf = memoize((resource: IngressResource): Ingress => {
       .filter(({ host }) => isName(host)),
     ...(parsed.rules.some(({ host }) => !isName(host?.toLowerCase())) && { defaultBackend: undefined }),
     tls: parsed.tls.filter(({ secretName }) => isName(secretName)),
+    // `mistakes` make all requests of the Ingress fail. A stand-in is the generated replacement of a rejected manifest.
     mistakes: [
       ...(resource.isStandIn === true ? ['Its manifest is rejected.'] : []),
       ...validateIngress(resource).map(({ message }) => `${message}.`),

@@ -8,7 +8,7 @@ import {
   terminatesTls,
   findCertificateRefs,
   findClientCaRefs,
-  findOwnCertificateRef,
+  findBackendClientCertificate,
   needsSwitch,
   listCertificateWarnings,
   validateListeners,
@@ -39,6 +39,7 @@ function atListener(
   listener: GatewayListener,
   problems: readonly RouteObjectProblem[],
 ): readonly Rejection[] {
+  // A listener has an `origin` if it comes from a ListenerSet, and its problems are then located there.
   const { set, name } = listener.origin ?? { set: undefined, name: listener.name };
   const index = (set ?? gateway).listeners.findIndex((candidate) => candidate.name === name);
   return locateProblems(set ? 'ListenerSet' : 'Gateway', set ?? gateway, ['listeners', index], problems);
@@ -46,11 +47,11 @@ function atListener(
 
 export function findGatewayProblems(
   objects: FolderObjects,
-  written: readonly GatewayResource[],
+  resources: readonly GatewayResource[],
   facts: CertificateFacts,
 ): readonly Rejection[] {
   const { gateways } = objects.records;
-  const gatewayProblems = written.flatMap((resource) => {
+  const gatewayProblems = resources.flatMap((resource) => {
     const gateway = gateways.get(objectKey(resource.metadata));
     if (gateway === undefined) return [];
     return [
@@ -101,7 +102,7 @@ function checkClientCertificates(
     )
     .flatMap((problem) => (problem.message === '' ? [] : [{ ...problem, path: ['frontend'] }]));
   const [clientCertificate, path] = [
-    findOwnCertificateRef(gateway, objects),
+    findBackendClientCertificate(gateway, objects),
     ['backend', 'clientCertificateRef'],
   ];
   if (typeof clientCertificate !== 'string')

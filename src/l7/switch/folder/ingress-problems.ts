@@ -40,7 +40,8 @@ export function findIngressProblems(
       .flatMap((backend) =>
         checkBackend(backend, objects).map((problem) => ({
           ...problem,
-          // Only the backend of an `auth-url` has `isShared`. Its problems are located in the annotations.
+          // `isShared` is false for the server of an `auth-url` that its IngressClass does not share, and unset for an
+          // ordinary backend. The problems of such a server are located in the annotations.
           isOfLogin: backend.ref.isShared === false,
         })),
       );

@@ -6,10 +6,10 @@ import {
   findConflictWinner,
   hasIneffectiveWeights,
   ineffectiveWeightsMessage,
-  isConnectionField,
+  isConnectionPolicyField,
 } from '#gateway/pure';
 import { defaultDrainSettings, type Rejection } from '#plan';
-import { rejectScheduler } from '../configuration/balancing.ts';
+import { findSchedulerProblem } from '../configuration/balancing.ts';
 import { findPolicies } from '../desired/gateway-policy.ts';
 import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
 
@@ -24,7 +24,9 @@ export function findPolicyProblems(objects: FolderObjects): readonly Rejection[]
         const ports = port === undefined ? gateway.listeners.map((listener) => listener.port) : [port];
         const sorryServerProblems = addresses.flatMap((ip, index) =>
           ports
-            .flatMap((each) => objects.serverProblemOf(gateway.namespace, { ip, port: each }) ?? [])
+            .flatMap(
+              (serverPort) => objects.serverProblemOf(gateway.namespace, { ip, port: serverPort }) ?? [],
+            )
             .map((problem) => ({ ...problem, path: ['sorryServer', 'addresses', index] })),
         );
         return locateProblems(
@@ -51,7 +53,7 @@ function checkBalancingPolicy(spec: BalancingPolicyResource['spec']): readonly R
       `spec.${path.join('.')} applies to connections, which the L7 switch does not forward; remove it.`,
     );
   const { scheduler, sorryServer, weightPolicy, drain } = spec;
-  for (const field of Object.keys(spec)) if (isConnectionField(field)) rejectForConnections(field);
+  for (const field of Object.keys(spec)) if (isConnectionPolicyField(field)) rejectForConnections(field);
   // An omitted field has its default, so only other values are reported.
   if (drain !== undefined && drain.settleSeconds * 1000 !== defaultDrainSettings.settleMs)
     rejectForConnections('drain', 'settleSeconds');
@@ -59,7 +61,7 @@ function checkBalancingPolicy(spec: BalancingPolicyResource['spec']): readonly R
     rejectForConnections('drain', 'udpSeconds');
   if (drain?.onCordon === true)
     reject(['drain', 'onCordon'], 'spec.drain.onCordon needs a cluster; remove it.');
-  const problem = scheduler && rejectScheduler(scheduler);
+  const problem = scheduler && findSchedulerProblem(scheduler);
   if (problem !== undefined) reject(['scheduler'], `spec.scheduler ${problem}. Requests use round robin.`);
   if (hasAdvisedWeights(spec) && weightPolicy?.type !== 'InFlight')
     reject(

@@ -2,7 +2,7 @@
 import { virtualServiceKeyOf } from '#api';
 import { memoize, objectKey, type Cidr, type IpAddress } from '#base';
 import { gatewayControllerName, type GatewayRecord } from '#cluster';
-import { rejectProxySenders } from '#gateway';
+import { findProxySenderProblem } from '#gateway';
 import type { GroupedResources } from '#manifests';
 import type { Rejection } from '#plan';
 import { findPolicies } from '../desired/gateway-policy.ts';
@@ -30,8 +30,11 @@ export function checkProxySenders(
 ): (gateway: GatewayRecord) => ProxySenders {
   const policyBy = (key: string) => balancingPolicies.find(({ metadata }) => objectKey(metadata) === key);
   return memoize((gateway: GatewayRecord): ProxySenders => {
-    const found = records.gatewayClasses.get(gateway.className);
-    const owners = [gateway, found?.controllerName === gatewayControllerName ? found : undefined];
+    const gatewayClass = records.gatewayClasses.get(gateway.className);
+    const owners = [
+      gateway,
+      gatewayClass?.controllerName === gatewayControllerName ? gatewayClass : undefined,
+    ];
     const policy = findPolicies(owners, policyBy).find(({ spec }) => spec.requests !== undefined);
     const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
     if (policy === undefined || senders.length === 0) return {};
@@ -43,7 +46,7 @@ export function checkProxySenders(
           virtualServiceKeyOf(realServer) === objectKey(metadata) ? (realServer.spec.addresses ?? []) : [],
         ),
       ]);
-    const why = rejectProxySenders(senders, {
+    const why = findProxySenderProblem(senders, {
       snatRemedy: records.snatRemedyOf(objectKey(gateway)),
       nodeAddresses: [...nodeAddresses, ...(ownAddresses as readonly IpAddress[])],
       podCidrs: [],

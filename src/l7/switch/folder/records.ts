@@ -59,7 +59,7 @@ export class FolderRecords {
   readonly ingressBackends: ReadonlyMap<string, readonly BackendRef[]>;
   /** By the key of their implicit Gateway (see `parent`). */
   readonly #virtualServices: ReadonlyMap<string, VirtualServiceResource>;
-  readonly #byNamespace: ReadonlyMap<string, readonly VirtualServiceResource[]>;
+  readonly #virtualServicesByNamespace: ReadonlyMap<string, readonly VirtualServiceResource[]>;
   readonly #implicitGateways = new Map<string, GatewayRecord>();
   readonly #realServers: Map<string, RealServerResource>;
   readonly #externalServices: ReadonlyMap<string, ServicePortsRecord>;
@@ -105,7 +105,10 @@ export class FolderRecords {
         service,
       ]),
     );
-    this.#byNamespace = Map.groupBy(resources.virtualServices, ({ metadata }) => metadata.namespace);
+    this.#virtualServicesByNamespace = Map.groupBy(
+      resources.virtualServices,
+      ({ metadata }) => metadata.namespace,
+    );
     this.#realServers = new Map(
       resources.realServers.map((realServer) => [objectKey(realServer.metadata), realServer]),
     );
@@ -152,11 +155,12 @@ export class FolderRecords {
 
   /** Finds the VirtualServices with an address of the Gateway or, if it lists none, the one with the Gateway's name. */
   virtualServicesOf(gateway: GatewayRecord): readonly VirtualServiceResource[] {
-    const all = this.#byNamespace.get(gateway.namespace) ?? [];
-    const desired = new Set<string | undefined>(gateway.addresses.map(({ value }) => value));
-    if (desired.size > 0) return all.filter(({ spec }) => spec.addresses?.some(({ ip }) => desired.has(ip)));
+    const inNamespace = this.#virtualServicesByNamespace.get(gateway.namespace) ?? [];
+    const gatewayAddresses = new Set<string | undefined>(gateway.addresses.map(({ value }) => value));
+    if (gatewayAddresses.size > 0)
+      return inNamespace.filter(({ spec }) => spec.addresses?.some(({ ip }) => gatewayAddresses.has(ip)));
     const name = virtualServiceOf(gateway) ?? gateway.name;
-    return all.filter(({ metadata }) => metadata.name === name);
+    return inNamespace.filter(({ metadata }) => metadata.name === name);
   }
 
   /**
@@ -284,8 +288,8 @@ function routeRecord(resource: RouteResource, realServers: FolderRecords['realSe
     hostnames: resource.spec.hostnames,
     parentRefs: parsed.parentRefs.map(asGateway),
   };
-  const refOf = (written: Readonly<Record<string, unknown>>): BackendRef => {
-    const ref = asService(parseBackendRef(written, route));
+  const refOf = (writtenRef: Readonly<Record<string, unknown>>): BackendRef => {
+    const ref = asService(parseBackendRef(writtenRef, route));
     const { ports = [] } = realServers.get(objectKey(ref))?.spec ?? {};
     return { ...ref, port: ref.port ?? (ports.length === 1 ? ports[0]?.port : undefined) };
   };

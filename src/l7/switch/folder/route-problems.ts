@@ -13,7 +13,7 @@ import {
 import type { Rejection } from '#plan';
 import { isHost } from '../configuration/filters.ts';
 import type { SwitchObjects } from '../desired/switch-objects.ts';
-import { Tally, type Step } from '../routes/tally.ts';
+import { Tally, type UseDelta } from '../routes/tally.ts';
 import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
 import { virtualServiceOf, type FolderRecords, type Route } from './records.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
@@ -25,7 +25,7 @@ export class RouteParents {
   readonly #labelsOf: SwitchObjects['labelsOf'];
   readonly #listeners = new Map<GatewayRecord, readonly ValidatedListener[]>();
   /** The ports of VirtualServices that routes attach to, with the problems of opening them. */
-  readonly #opened = new Tally<readonly RouteObjectProblem[]>();
+  readonly #openPorts = new Tally<readonly RouteObjectProblem[]>();
 
   constructor(records: FolderRecords, ports: VirtualPorts, labelsOf: SwitchObjects['labelsOf']) {
     this.#records = records;
@@ -34,7 +34,7 @@ export class RouteParents {
   }
 
   /** Adds (`step` 1) or removes (-1) a route's use of its parents, and returns its problems with them. */
-  count(route: Route, step: Step): readonly Rejection[] {
+  count(route: Route, step: UseDelta): readonly Rejection[] {
     return route.parentRefs.flatMap((parent, index) =>
       locateProblems(route.kind, route, ['parentRefs', index], this.#check(route, parent, step)),
     );
@@ -45,26 +45,28 @@ export class RouteParents {
    * not certain, because the order of route names decides which one gets it.
    */
   commit(): boolean {
-    const { haveKeysChanged } = this.#opened.commit();
-    const isContested = [...this.#opened.values.values()].flat().some(({ reason }) => reason === 'PortTaken');
+    const { haveKeysChanged } = this.#openPorts.commit();
+    const isContested = [...this.#openPorts.values.values()]
+      .flat()
+      .some(({ reason }) => reason === 'PortTaken');
     return !haveKeysChanged && !isContested;
   }
 
-  #open(gateway: GatewayRecord, listener: GatewayListener, step: Step): readonly RouteObjectProblem[] {
+  #open(gateway: GatewayRecord, listener: GatewayListener, step: UseDelta): readonly RouteObjectProblem[] {
     const key = `${objectKey(gateway)} ${listener.port}`;
-    const problems = this.#opened.values.get(key) ?? this.#ports.add(gateway, listener);
-    this.#opened.count(key, problems, step);
+    const problems = this.#openPorts.values.get(key) ?? this.#ports.add(gateway, listener);
+    this.#openPorts.count(key, problems, step);
     return problems;
   }
 
-  #check(route: Route, parent: ParentRef, step: Step): readonly RouteObjectProblem[] {
+  #check(route: Route, parent: ParentRef, step: UseDelta): readonly RouteObjectProblem[] {
     const virtualService = virtualServiceOf(parent);
     const gateway = this.#records.parent(this.#records.gatewayKeyOf(parent));
     if (gateway === undefined) {
-      const named = isListenerSet(parent)
+      const gatewayOrSet = isListenerSet(parent)
         ? `ListenerSet ${parent.name} with a Gateway`
         : `Gateway ${parent.name}`;
-      const missingParent = virtualService === undefined ? named : `VirtualService ${virtualService}`;
+      const missingParent = virtualService === undefined ? gatewayOrSet : `VirtualService ${virtualService}`;
       const message = `There is no ${missingParent} in namespace ${parent.namespace}; create it, or correct the name.`;
       return [{ path: ['name'], reason: 'NoMatchingParent', message }];
     }
@@ -113,17 +115,22 @@ export function findBackendProblems(route: Route, objects: FolderObjects): reado
 
 /** Where a rule names its authorization servers, in the order of `listExternalAuth`. */
 function listAuthPaths({ filters, backendRefs }: HttpRouteRule): readonly FieldPath[] {
-  const within = (ownerFilters: readonly HttpRouteFilter[], owner: FieldPath) =>
+  const authPathsIn = (ownerFilters: readonly HttpRouteFilter[], owner: FieldPath) =>
     ownerFilters.flatMap(({ externalAuth }, index) =>
       externalAuth ? [[...owner, 'filters', index, 'externalAuth', 'backendRef']] : [],
     );
   return [
-    ...within(filters, []),
-    ...backendRefs.flatMap((ref, refIndex) => within(ref.filters, ['backendRefs', refIndex])),
+    ...authPathsIn(filters, []),
+    ...backendRefs.flatMap((ref, refIndex) => authPathsIn(ref.filters, ['backendRefs', refIndex])),
   ];
 }
 
-export function findRangeProblems({ kind, namespace, name, sourceRanges }: Route): readonly Rejection[] {
+export function findSourceRangeProblems({
+  kind,
+  namespace,
+  name,
+  sourceRanges,
+}: Route): readonly Rejection[] {
   const message = sourceRanges?.problem;
   if (message === undefined) return [];
   const path = ['metadata', 'annotations', routeRangesAnnotation];

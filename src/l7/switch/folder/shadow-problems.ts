@@ -20,7 +20,7 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
   const parents = [...routes, ...records.listIngressRoutes()].flatMap((route) =>
     route.parentRefs.map((parent) => ({ key: records.gatewayKeyOf(parent), route })),
   );
-  const winners = new Map<ServedRoute, ServedRoute>();
+  const shadowedBy = new Map<ServedRoute, ServedRoute>();
   const serving = new Set<ServedRoute>();
   for (const [name, gatewayRoutes] of Map.groupBy(parents, ({ key }) => key)) {
     const gateway = records.parent(name);
@@ -35,12 +35,12 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
       options,
     )) {
       const shadowed = findShadowed(attached);
-      for (const [route, winner] of shadowed) winners.set(route, winner);
+      for (const [route, winner] of shadowed) shadowedBy.set(route, winner);
       for (const route of attached.routes) if (!shadowed.has(route)) serving.add(route);
     }
   }
   return routes.flatMap((route) => {
-    const winner = winners.get(route);
+    const winner = shadowedBy.get(route);
     if (winner === undefined || serving.has(route)) return [];
     const message = `It is shadowed: ${writtenKindOf(winner)} ${objectKey(winner)} comes first and has its clients. ${shadowedAdvice}`;
     return locateProblems(route.kind, route, [], [{ severity: 'warning', reason: 'Shadowed', message }]);

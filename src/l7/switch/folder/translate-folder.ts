@@ -16,7 +16,7 @@ import { byName, FolderRecords, type Route } from './records.ts';
 import {
   findBackendProblems,
   findFilterProblems,
-  findRangeProblems,
+  findSourceRangeProblems,
   RouteParents,
 } from './route-problems.ts';
 import { findShadowProblems } from './shadow-problems.ts';
@@ -47,7 +47,7 @@ export function translateFolder(input: FolderInput): DesiredSwitchState {
   return new FolderTranslation(input).desired;
 }
 
-/** The problems of a route. */
+/** The problems of a route, by the part that has them. */
 type RouteProblems = Readonly<Record<'parents' | 'backends' | 'filters', readonly Rejection[]>>;
 
 /** Like `translateFolder`. It then follows changes of routes, their RealServers and their health. */
@@ -59,7 +59,7 @@ export class FolderTranslation {
    * The problems of the ports of Gateways that find their VirtualService by address, and of those that find it by name.
    */
   readonly #portProblems: Readonly<Record<'byAddress' | 'byName', readonly Rejection[]>>;
-  readonly #rejectedSenders: readonly Rejection[];
+  readonly #proxySenderRejections: readonly Rejection[];
   /** Has only the routes with problems. */
   readonly #routeProblems = new Map<Route, RouteProblems>();
   #input: FolderInput;
@@ -85,7 +85,7 @@ export class FolderTranslation {
     const parentProblems = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
     this.#parents.commit();
     this.#portProblems = { byAddress, byName: openListeners(gateways.filter(isBoundByName), ports) };
-    this.#rejectedSenders = gateways.flatMap((gateway) => sendersOf(gateway).rejections ?? []);
+    this.#proxySenderRejections = gateways.flatMap((gateway) => sendersOf(gateway).rejections ?? []);
     this.#objects = makeFolderObjects(input, records, {
       ports: ports.list(),
       labelsOf,
@@ -110,7 +110,7 @@ export class FolderTranslation {
       ...routeProblems.flatMap(({ filters }) => filters),
       ...findIngressProblems(objects, factsOf(input)),
       ...findPolicyProblems(objects),
-      ...this.#rejectedSenders,
+      ...this.#proxySenderRejections,
       ...desired.rejections,
     ];
     // A route or a policy with several listeners has the same problem at each.
@@ -159,7 +159,7 @@ export class FolderTranslation {
   #checkRoutes(parentProblems: ReadonlyMap<Route, readonly Rejection[]>): void {
     for (const [route, parents] of parentProblems) {
       const backends = findBackendProblems(route, this.#objects);
-      const filters = [...findFilterProblems(route), ...findRangeProblems(route)];
+      const filters = [...findFilterProblems(route), ...findSourceRangeProblems(route)];
       if (parents.length + backends.length + filters.length > 0)
         this.#routeProblems.set(route, { parents, backends, filters });
     }
@@ -220,7 +220,7 @@ function makeFolderObjects(
     ports,
     labelsOf,
     proxySendersOf,
-    routes: all,
+    routes: allRoutes,
   }: Pick<SwitchObjects, 'ports' | 'labelsOf' | 'proxySendersOf'> & { readonly routes: readonly Route[] },
 ): FolderObjects {
   const byKey = <Resource extends { readonly metadata: Parameters<typeof objectKey>[0] }>(
@@ -236,7 +236,7 @@ function makeFolderObjects(
       metadata: { namespace, name },
     })),
   );
-  const parents = all.flatMap((route) =>
+  const parents = allRoutes.flatMap((route) =>
     [...new Set(route.parentRefs.map((parent) => records.gatewayKeyOf(parent)))].map((key) => ({
       key,
       route,
@@ -255,8 +255,8 @@ function makeFolderObjects(
     isUnlimited: true,
     gatewaysOf: () => [],
     gatewayClass: (name) => {
-      const found = records.gatewayClasses.get(name);
-      return found?.controllerName === gatewayControllerName ? found : undefined;
+      const gatewayClass = records.gatewayClasses.get(name);
+      return gatewayClass?.controllerName === gatewayControllerName ? gatewayClass : undefined;
     },
     routesOf: (gateway) => (routes.get(gateway) ?? []).map(({ route }) => route),
     grantsOf: () => records.grants,
@@ -298,6 +298,7 @@ function endpointsOf(
     object,
     servers,
     check: healthCheck && { spec: healthCheck, object, path: ['spec', 'healthCheck'] },
+    // `Quiesced` servers keep their sessions without a limit, and `Drained` ones until the drain timeout.
     state: state === 'Drained' ? state : weight === 0 ? 'Quiesced' : undefined,
   };
 }

@@ -53,13 +53,13 @@ export class VirtualPorts {
 
   /** The first listener of a port decides whether the port uses TLS, and the first to claim a hostname keeps it. */
   add(gateway: GatewayRecord, listener: GatewayListener): readonly RouteObjectProblem[] {
-    const found = this.#gateways.virtualServicesOf(gateway).flatMap((service) =>
+    const matchingPorts = this.#gateways.virtualServicesOf(gateway).flatMap((service) =>
       listSwitchablePorts(service)
         .filter(({ port }) => port === listener.port)
         .map((servicePort) => [service, servicePort] as const),
     );
-    if (found.length === 0) return [noVirtualService(gateway, listener.port)];
-    return found.flatMap(([virtualService, virtualPort]) => {
+    if (matchingPorts.length === 0) return [describeMissingVirtualService(gateway, listener.port)];
+    return matchingPorts.flatMap(([virtualService, virtualPort]) => {
       const port = this.#open(virtualService, virtualPort);
       if ('reason' in port) return port;
       if (port.listeners.some((other) => other.gateway === gateway && other.name === listener.name))
@@ -103,14 +103,15 @@ export class VirtualPorts {
       const message = `${taken} already gets the connections of ${this.#holders.get(taken)}; give this port of VirtualService ${metadata.name} another port in its RealServer.`;
       return { reason: 'PortTaken', message };
     }
-    const foreign = binds.find((bind) => takenPorts?.has(bind));
-    if (foreign !== undefined) {
+    const takenByOthers = binds.find((bind) => takenPorts?.has(bind));
+    if (takenByOthers !== undefined) {
       const message =
-        `Another program of this host listens on ${foreign}, so the L7 switch cannot; stop it, ` +
+        `Another program of this host listens on ${takenByOthers}, so the L7 switch cannot; stop it, ` +
         'or choose another port in the RealServer.';
       return { reason: 'PortTaken', message };
     }
-    if (binds.length === 0) return noSwitch(virtualService, virtualPort, ownAddresses === undefined);
+    if (binds.length === 0)
+      return describeMissingSwitch(virtualService, virtualPort, ownAddresses === undefined);
     for (const bind of binds) this.#holders.set(bind, key);
     const name = `VirtualService ${objectKey(metadata)} port ${port}`;
     const opened = { name, port, binds, listeners: [], drainMs: spec.drain.timeoutSeconds * 1000 };
@@ -170,7 +171,10 @@ function findConflict(
       };
 }
 
-function noVirtualService({ namespace, name, addresses }: GatewayRecord, port: number): RouteObjectProblem {
+function describeMissingVirtualService(
+  { namespace, name, addresses }: GatewayRecord,
+  port: number,
+): RouteObjectProblem {
   const message =
     addresses.length === 0
       ? `This Gateway lists no addresses, so it needs a VirtualService ${name} in namespace ${namespace} with TCP ` +
@@ -181,7 +185,7 @@ function noVirtualService({ namespace, name, addresses }: GatewayRecord, port: n
   return { path: ['port'], reason: 'NoVirtualService', message };
 }
 
-function noSwitch(
+function describeMissingSwitch(
   { metadata }: VirtualServiceResource,
   { port }: VirtualPort,
   isHostUnknown: boolean,
@@ -209,6 +213,7 @@ function bindsOf(
   const localAddresses = (spec.addresses ?? []).filter(isOwn);
   const portName = spec.virtualServiceRef?.port;
   const virtualPorts = virtualService.spec.ports.filter(({ name }) => (portName ?? name) === name);
+  // Pairs each port of the VirtualService with the port of this RealServer that gets its connections.
   const join = joinPorts(staticPorts(spec, virtualService.spec), virtualPorts, method);
   const joined =
     join.kind === 'joined' ? join.ports.find(({ virtual }) => virtual === virtualPort) : undefined;

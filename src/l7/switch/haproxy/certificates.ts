@@ -41,7 +41,7 @@ export function findRejectedCertificates(
 ): ReadonlyMap<string, string> {
   const errorOutput = certificates.size === 0 ? undefined : tryCertificates(folder, certificates);
   if (errorOutput === undefined) return new Map();
-  const named = new Map(
+  const rejectedByName = new Map(
     errorOutput.split('[ALERT]').flatMap((alert) => {
       const file = /'bind [^']+'.*? '([^' ]+\/[^' ]+)'/.exec(alert)?.[1] ?? '';
       return certificates.has(file)
@@ -49,8 +49,9 @@ export function findRejectedCertificates(
         : [];
     }),
   );
-  const remaining = [...certificates].filter(([file]) => !named.has(file));
-  if (named.size > 0) return new Map([...named, ...findRejectedCertificates(folder, new Map(remaining))]);
+  const remaining = [...certificates].filter(([file]) => !rejectedByName.has(file));
+  if (rejectedByName.size > 0)
+    return new Map([...rejectedByName, ...findRejectedCertificates(folder, new Map(remaining))]);
   if (remaining.length === 1)
     return new Map(
       remaining.map(([file, pem]) => [file, describeRejection(errorOutput.split('[ALERT]')[1], pem)]),
@@ -76,7 +77,7 @@ function describeRejection(alert = 'no reason given', pem = ''): string {
 
 /** @returns HAProxy's error output, or undefined if it accepts all certificates */
 function tryCertificates(folder: string, certificates: Certificates): string | undefined {
-  const trial = join(folder, 'trial');
+  const testFolder = join(folder, 'trial');
   const configuration = [
     'global\n  default-path config\n  ssl-load-extra-files none',
     'defaults\n  mode http\n  timeout client 1s',
@@ -84,14 +85,14 @@ function tryCertificates(folder: string, certificates: Certificates): string | u
     ...[...certificates.keys()].map((file) => `  bind 127.0.0.1:1 ssl crt ${file}`),
     '',
   ].join('\n');
-  withWriteErrors(() => writeFolder(trial, [...certificates, ['haproxy.cfg', configuration]]));
+  withWriteErrors(() => writeFolder(testFolder, [...certificates, ['haproxy.cfg', configuration]]));
   try {
-    const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', join(trial, 'haproxy.cfg')], {
+    const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', join(testFolder, 'haproxy.cfg')], {
       encoding: 'utf8',
       maxBuffer: Number.POSITIVE_INFINITY,
     });
     return status === 0 ? undefined : stderr;
   } finally {
-    rmSync(trial, { recursive: true, force: true });
+    rmSync(testFolder, { recursive: true, force: true });
   }
 }

@@ -21,6 +21,7 @@ export interface ListenerCounters {
 }
 
 export interface BackendCounters {
+  /** The responses by status class. This is the field's name in status.json. */
   readonly answers: ResponseCounts;
   readonly openRequests: number;
   readonly errors: number;
@@ -53,7 +54,7 @@ export const storedBackendCounters = {
 };
 
 /** Sums up backends that have the same real servers and different filters. */
-export function addBackends(a: BackendCounters, b: BackendCounters): BackendCounters {
+export function addBackendCounters(a: BackendCounters, b: BackendCounters): BackendCounters {
   const times = [a.responseMs, b.responseMs].filter((time) => time !== undefined);
   return {
     answers: {
@@ -84,7 +85,11 @@ const statusClasses = ['1xx', '2xx', '3xx', '4xx', '5xx'] as const;
 
 type Row = Readonly<Record<string, string>>;
 
-/** The columns of `show stat` that are used; section 9.1 of HAProxy's management guide describes them. */
+/**
+ * The columns of `show stat` that are used; section 9.1 of HAProxy's management guide describes them. They count the
+ * open and the total sessions, the choices of a server, connection and response errors, the response time, active and
+ * backup servers, and the connections and sessions that were denied.
+ */
 const numericColumns = [
   'scur',
   'stot',
@@ -174,12 +179,12 @@ function parseRows(text: string): readonly Row[] {
   const [head = '', ...lines] = text.split('\n');
   const names = head.replace('# ', '').split(',');
   // Each line has a hundred cells, and few are read.
-  const desired = names.map((name) => (usedColumns.has(name) ? name : undefined));
-  desired.length = 1 + desired.findLastIndex((name) => name !== undefined);
+  const usedNames = names.map((name) => (usedColumns.has(name) ? name : undefined));
+  usedNames.length = 1 + usedNames.findLastIndex((name) => name !== undefined);
   return lines.map((line) => {
     const row: Record<string, string> = {};
     let from = 0;
-    for (const name of desired) {
+    for (const name of usedNames) {
       const to = line.indexOf(',', from);
       if (to < 0) break;
       if (name !== undefined) row[name] = line.slice(from, to);

@@ -37,8 +37,10 @@ export interface SwitchFiles {
   readonly certificates: ReadonlyMap<string, string>;
   readonly caCertificates: ReadonlyMap<string, string>;
   readonly sessionKeys: ReadonlyMap<string, string>;
+  /** The keys and values of the route map. */
   readonly entries: readonly (readonly [string, string])[];
   readonly allocations: readonly BackendAllocation[];
+  /** The routes as lines of text, with which a preview compares the desired ones. */
   readonly description: readonly string[];
 }
 
@@ -106,11 +108,11 @@ export function currentFolder(stateDirectory: string): string {
  */
 export function readHandOverKey(stateDirectory: string): string {
   const file = join(switchFolderOf(stateDirectory), 'hand-over.key');
-  const known = readText(file);
-  if (known !== undefined && /^[0-9a-f]{32}$/.test(known)) return known;
-  const made = randomBytes(16).toString('hex');
-  withWriteErrors(() => writeFileSync(file, made, { mode: 0o600 }));
-  return made;
+  const storedKey = readText(file);
+  if (storedKey !== undefined && /^[0-9a-f]{32}$/.test(storedKey)) return storedKey;
+  const newKey = randomBytes(16).toString('hex');
+  withWriteErrors(() => writeFileSync(file, newKey, { mode: 0o600 }));
+  return newKey;
 }
 
 /** Reads the addresses on which HAProxy listens from its configuration file. */
@@ -121,10 +123,10 @@ export function readBinds(stateDirectory: string): readonly string[] {
 
 /** Reads the last written backend allocations, or returns an empty list if there are none. */
 export function readAllocations(stateDirectory: string, options: LoadOptions): readonly BackendAllocation[] {
-  // The current folder is removed after the next change, so an unusable file is set aside outside of it.
-  const asidePath = join(switchFolderOf(stateDirectory), allocationsFile);
+  // The current folder is removed after the next change, so an unusable file is moved to a path outside of it.
+  const unreadablePath = join(switchFolderOf(stateDirectory), allocationsFile);
   const path = join(currentFolder(stateDirectory), allocationsFile);
-  return (loadStoredFile(path, allocationsFormat, { ...options, asidePath }) ?? []).map(
+  return (loadStoredFile(path, allocationsFormat, { ...options, asidePath: unreadablePath }) ?? []).map(
     ({ key, name, lines, slots, weights }) => ({
       key,
       // The file does not store the pool, which is the first line of the key.
@@ -138,7 +140,7 @@ export function readAllocations(stateDirectory: string, options: LoadOptions): r
 }
 
 /** Reads the last written route descriptions, one per line. */
-export function readDescription(stateDirectory: string): readonly string[] {
+export function readRouteDescriptions(stateDirectory: string): readonly string[] {
   const text = readText(join(currentFolder(stateDirectory), descriptionFile)) ?? '';
   return text.split('\n').filter((line) => line !== '');
 }
@@ -191,14 +193,15 @@ export function writeFiles(
     [descriptionFile]: description.map((line) => `${line}\n`).join(''),
   };
   if (Object.entries(files).every(([name, text]) => text === readText(join(current, name)))) return false;
-  const next = readLink(current) === 'a' ? 'b' : 'a';
+  // The files alternate between the folders `a` and `b`, and `current` is a symlink to one of them.
+  const next = readSymlink(current) === 'a' ? 'b' : 'a';
   const folder = join(switchFolderOf(stateDirectory), next);
   withWriteErrors(() => {
     writeFolder(folder, Object.entries(files));
     check(join(folder, configurationFile));
     // A backup that follows symlinks restores this as a directory, which a symlink cannot replace.
-    if (readLink(current) === undefined) rmSync(current, { recursive: true, force: true });
-    replaceLink(current, next);
+    if (readSymlink(current) === undefined) rmSync(current, { recursive: true, force: true });
+    replaceSymlink(current, next);
   });
   return true;
 }
@@ -219,7 +222,7 @@ export function writeFolder(folder: string, files: readonly (readonly [name: str
   }
 }
 
-export function replaceLink(path: string, target: string): void {
+export function replaceSymlink(path: string, target: string): void {
   rmSync(`${path}.new`, { force: true });
   symlinkSync(target, `${path}.new`);
   renameSync(`${path}.new`, path);
@@ -241,7 +244,7 @@ export function withWriteErrors<Result>(write: () => Result): Result {
   }
 }
 
-export function readLink(path: string): string | undefined {
+export function readSymlink(path: string): string | undefined {
   try {
     return readlinkSync(path);
   } catch {

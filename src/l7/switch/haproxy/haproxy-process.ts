@@ -3,7 +3,7 @@ import { existsSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LvsError } from '#base';
 import { Daemon, findDaemonProgram } from '#runtime';
-import { withWriteErrors, readLink, replaceLink } from './files.ts';
+import { withWriteErrors, readSymlink, replaceSymlink } from './files.ts';
 import { sendCommand } from './command-socket.ts';
 import { findProcesses } from './processes.ts';
 
@@ -19,7 +19,7 @@ export interface Exit {
 
 export interface RunningWorker {
   /** The hash that identifies its configuration. It is written as the `description`, which `show info` reports. */
-  readonly mark: string;
+  readonly configurationHash: string;
   /** Changes whenever HAProxy reads its files. */
   readonly id: string;
 }
@@ -67,8 +67,10 @@ export class HaproxyProcess {
     if (!existsSync(this.socket)) return undefined;
     try {
       const info = await sendCommand(this.socket, 'show info');
-      const mark = /^description: (.*)$/m.exec(info)?.[1];
-      return mark === undefined ? undefined : { mark, id: `${this.pid} ${/^Pid: (.*)$/m.exec(info)?.[1]}` };
+      const configurationHash = /^description: (.*)$/m.exec(info)?.[1];
+      return configurationHash === undefined
+        ? undefined
+        : { configurationHash, id: `${this.pid} ${/^Pid: (.*)$/m.exec(info)?.[1]}` };
     } catch {
       return undefined;
     }
@@ -117,7 +119,7 @@ export class HaproxyProcess {
     this.#noteExit();
     const args = ['-W', '-S', `${this.masterSocket},mode,600`, '-p', this.#daemon.pidFile, '-f', this.#file];
     const child = withWriteErrors(() => {
-      rmSync(this.#finishingMark, { force: true });
+      rmSync(this.#finishingMarker, { force: true });
       return this.#daemon.start(findHaproxy(), args);
     });
     this.#knownPid = child.pid;
@@ -154,20 +156,20 @@ export class HaproxyProcess {
   finish(): void {
     const pid = this.pid;
     if (pid === undefined) return;
-    replaceLink(this.#finishingMark, String(pid));
+    replaceSymlink(this.#finishingMarker, String(pid));
     try {
       this.stop();
     } catch (error) {
       // HAProxy goes on serving, so the marker must go, or it would get no more changes.
-      rmSync(this.#finishingMark, { force: true });
+      rmSync(this.#finishingMarker, { force: true });
       throw error;
     }
   }
 
   /** Whether HAProxy is finishing its last requests. A reload would cancel that shutdown. */
   get isFinishing(): boolean {
-    const marked = readLink(this.#finishingMark);
-    return marked !== undefined && Number(marked) === this.pid;
+    const markedPid = readSymlink(this.#finishingMarker);
+    return markedPid !== undefined && Number(markedPid) === this.pid;
   }
 
   /**
@@ -193,7 +195,7 @@ export class HaproxyProcess {
     const pid = this.#knownPid;
     if (pid === undefined || pid === this.#exitedPid || this.#daemon.isOwn(pid)) return;
     this.#exitedPid = pid;
-    if (readLink(this.#finishingMark) === String(pid)) return;
+    if (readSymlink(this.#finishingMarker) === String(pid)) return;
     const signal = this.#child?.pid === pid ? this.#child.signalCode : null;
     const alerts = this.#daemon.readLog().flatMap((line) => /^\[ALERT\].*?\) : (.*)/.exec(line)?.[1] ?? []);
     this.#exit = { pid, cause: signal ?? (alerts.slice(-3).join('; ') || 'unknown') };
@@ -202,16 +204,17 @@ export class HaproxyProcess {
   /**
    * The marker holds the master's pid, so it does not apply to the next master. As a symlink, it needs no disk space.
    */
-  get #finishingMark(): string {
+  get #finishingMarker(): string {
     return join(this.#folder, 'finishing');
   }
 
   /** The pid of the master, or undefined if it is not running. */
   get pid(): number | undefined {
     this.#noteExit();
-    const known = this.#knownPid;
-    const found = this.#daemon.pid ?? (known !== undefined && this.#daemon.isOwn(known) ? known : undefined);
-    this.#knownPid = found ?? known;
+    const knownPid = this.#knownPid;
+    const found =
+      this.#daemon.pid ?? (knownPid !== undefined && this.#daemon.isOwn(knownPid) ? knownPid : undefined);
+    this.#knownPid = found ?? knownPid;
     return found;
   }
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { isLvsError, LvsError, pause, type Clock, type Logger, type Timers } from '#base';
 import { needsLua } from '../configuration/external-auth.ts';
 import type { ProcessSettings } from '../configuration/listener.ts';
-import { formatSharing } from '../configuration/open-requests.ts';
+import { formatLimitsVariable } from '../configuration/open-requests.ts';
 import { listEntries } from '../configuration/route-map.ts';
 import { withServersOf } from '../desired/backend-allocations.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
@@ -88,7 +88,7 @@ export class HaproxyReconciler {
   /** The certificates of the running process, or undefined if they are unknown. */
   #certificates: DesiredSwitchState['certificates'] | undefined;
   /** The state that our own commands gave the running process, or undefined if it is unknown. */
-  #live: (Pick<DesiredSwitchState, 'allocations' | 'rows'> & { readonly worker: string }) | undefined;
+  #liveState: (Pick<DesiredSwitchState, 'allocations' | 'rows'> & { readonly worker: string }) | undefined;
   /** The state that HAProxy has, but that is not yet written to the files. */
   #unsaved:
     | { readonly desired: DesiredSwitchState; readonly options: FileOptions; readonly dueMs: number }
@@ -139,16 +139,16 @@ export class HaproxyReconciler {
     };
     if (desired.configuration.listeners.some((listener) => listener.socket !== undefined))
       this.#makeSocketFolder();
-    // The mark is a hash of all that only a reload can change. The running worker reports the mark of its
-    // configuration.
-    const mark = this.#files.markOf(desired, processSettings);
-    const running = this.#haproxy.isRunning ? await this.#haproxy.findWorker() : undefined;
-    const isCurrent = running?.mark === mark && !this.#needsReload;
-    if (running !== undefined && !isCurrent && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs) {
-      await this.#sendServers(desired, running);
+    // The hash covers all that only a reload can change. The running worker reports the hash of its configuration.
+    const configurationHash = this.#files.configurationHashOf(desired, processSettings);
+    const runningWorker = this.#haproxy.isRunning ? await this.#haproxy.findWorker() : undefined;
+    // A worker is current if it needs no reload.
+    const isCurrent = runningWorker?.configurationHash === configurationHash && !this.#needsReload;
+    if (runningWorker !== undefined && !isCurrent && clock.monotonicMs() - this.#reloadedMs < reloadPauseMs) {
+      await this.#sendServers(desired, runningWorker);
       return 'Later';
     }
-    if (running === undefined && this.#haproxy.isRunning)
+    if (runningWorker === undefined && this.#haproxy.isRunning)
       this.#socketPathPrefix = '/'.repeat((this.#socketPathPrefix.length + 1) % 4);
     const paths = {
       socket: this.#socketPathPrefix + processSettings.socket,
@@ -156,16 +156,16 @@ export class HaproxyReconciler {
     };
     const options = {
       settings: { ...processSettings, ...paths, recentSockets: this.#listRecentSockets(!isCurrent) },
-      mark,
+      configurationHash,
     };
-    const live = skipsQuery && this.#live?.worker === running?.id ? this.#live : undefined;
-    const before = this.#live;
+    const live = skipsQuery && this.#liveState?.worker === runningWorker?.id ? this.#liveState : undefined;
+    const before = this.#liveState;
     // A process that starts from now on reads the files that are written below.
-    this.#live = undefined;
+    this.#liveState = undefined;
     if (!isCurrent)
-      return this.#load(desired, options, running).catch(async (error: unknown) => {
+      return this.#load(desired, options, runningWorker).catch(async (error: unknown) => {
         // The old worker goes on, and must not keep sending requests to servers that have gone.
-        this.#live = before;
+        this.#liveState = before;
         await this.ensureServers(desired);
         throw error;
       });
@@ -175,13 +175,14 @@ export class HaproxyReconciler {
     this.#haproxy.restorePidFile();
     const isChanged = await this.#sendChanges(desired, live);
     if (!canWait) this.#files.setBehind(false);
-    this.#live = { ...desired, worker: running.id };
+    this.#liveState = { ...desired, worker: runningWorker.id };
     return isWritten || isChanged ? 'Live' : 'Nothing';
   }
 
   /**
-   * Lists the handover sockets that old workers may still use. They are not part of the configuration's mark, so an
-   * expired one causes no reload, and is dropped at the next reload that is needed anyway.
+   * Lists the sockets on which old workers may still hand connections over to another frontend. They are not part of
+   * the configuration's hash, so an expired one causes no reload, and is dropped at the next reload that is needed
+   * anyway.
    */
   #listRecentSockets(isReload: boolean): ReadonlySet<string> {
     const nowMs = this.#options.clock.monotonicMs();
@@ -206,13 +207,13 @@ export class HaproxyReconciler {
    * another's servers.
    */
   async #sendServers(desired: Pick<DesiredSwitchState, 'allocations'>, worker: RunningWorker): Promise<void> {
-    const live = this.#live;
+    const live = this.#liveState;
     if (live?.worker !== worker.id) return;
     const allocations = withServersOf(live.allocations, desired.allocations);
     const { additions, removals } = findServerChanges(allocations, live.allocations);
-    this.#live = undefined;
+    this.#liveState = undefined;
     await sendSettings(this.#haproxy.socket, [...additions, ...removals]);
-    this.#live = { ...live, allocations };
+    this.#liveState = { ...live, allocations };
   }
 
   /** When `save` is due on the monotonic clock, or undefined if the files are up to date. */
@@ -225,9 +226,9 @@ export class HaproxyReconciler {
    * @returns false if `ensure` is needed, because this has failed, or HAProxy has read the older files
    */
   async save(): Promise<boolean> {
-    const [unsaved, live] = [this.#unsaved, this.#live];
+    const [unsaved, live] = [this.#unsaved, this.#liveState];
     if (unsaved === undefined) return true;
-    this.#unsaved = this.#live = undefined;
+    this.#unsaved = this.#liveState = undefined;
     try {
       this.#write(unsaved.desired, unsaved.options);
       if (live === undefined || live.worker !== (await this.#haproxy.findWorker())?.id) return false;
@@ -236,7 +237,7 @@ export class HaproxyReconciler {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
       return false;
     }
-    this.#live = live;
+    this.#liveState = live;
     return true;
   }
 
@@ -263,7 +264,7 @@ export class HaproxyReconciler {
   async #load(
     desired: DesiredSwitchState,
     options: FileOptions,
-    old: RunningWorker | undefined,
+    oldWorker: RunningWorker | undefined,
   ): Promise<SwitchChange> {
     const { clock, startsHaproxy = true } = this.#options;
     if (needsLua(desired.allocations)) this.#makeSocketFolder();
@@ -275,13 +276,15 @@ export class HaproxyReconciler {
     if (isStart && !startsHaproxy) return 'Later';
     if (isStart) this.#haproxy.start();
     else await this.#reload();
-    const { id } = await this.#waitFor((found) => found.mark === options.mark && found.id !== old?.id);
+    const { id } = await this.#waitFor(
+      (found) => found.configurationHash === options.configurationHash && found.id !== oldWorker?.id,
+    );
     this.#reloadedMs = clock.monotonicMs();
     this.#certificates = desired.certificates;
     this.#sessionKeys = formatSessionKeys(desired.sessionKeys, desired.configuration.listeners);
     this.#needsReload = false;
     this.#files.setBehind(false);
-    this.#live = { ...desired, worker: id };
+    this.#liveState = { ...desired, worker: id };
     return isStart ? 'Start' : 'Reload';
   }
 
@@ -302,22 +305,23 @@ export class HaproxyReconciler {
       allocations,
       live?.allocations ?? (await readServers(socket)),
     );
-    const sharing = formatSharing(allocations);
-    if (live === undefined || sharing !== formatSharing(live.allocations))
-      await sendSettings(socket, [`experimental-mode on; set var ${sharing}`]);
+    // A variable in HAProxy turns the limits of open requests on, once backends with different servers share it.
+    const limitsSetting = formatLimitsVariable(allocations);
+    if (live === undefined || limitsSetting !== formatLimitsVariable(live.allocations))
+      await sendSettings(socket, [`experimental-mode on; set var ${limitsSetting}`]);
     const edits = live && planMapEdits(live.rows, rows);
     // HAProxy loads the map only if a listener uses it.
-    const isSame =
+    const isMapCurrent =
       configuration.listeners.length === 0 ||
       (live === undefined ? await hasEntries(socket, listEntries(rows)) : edits?.length === 0);
     // Servers are added before the map routes to them, and removed only after the last request has reached them.
     await sendSettings(socket, additions);
-    if (!isSame) {
+    if (!isMapCurrent) {
       await (edits === undefined ? replaceMap(socket, listEntries(rows)) : editMap(socket, edits));
       if (removals.length > 0) await pause(this.#options.timers, removalDelayMs);
     }
     await sendSettings(socket, removals);
-    return !isSame || additions.length + removals.length > 0;
+    return !isMapCurrent || additions.length + removals.length > 0;
   }
 
   /**
@@ -327,7 +331,7 @@ export class HaproxyReconciler {
    */
   async restartWithOldFiles(): Promise<void> {
     if (this.isRunning || !this.isConfigured || this.#options.startsHaproxy === false) return;
-    this.#live = this.#certificates = this.#sessionKeys = undefined;
+    this.#liveState = this.#certificates = this.#sessionKeys = undefined;
     this.#haproxy.start();
     await this.#waitFor(() => true);
   }
@@ -467,8 +471,8 @@ async function endRequests(master: string, servers: ReadonlySet<string>): Promis
   const addresses = new Set([...servers].map((server) => server.replaceAll(/[[\]]/g, '')));
   let count = 0;
   for (const worker of await listWorkers(master)) {
-    const shown = await askWorker(master, worker, 'show sess all');
-    for (const session of findSessions(shown, addresses)) {
+    const sessionList = await askWorker(master, worker, 'show sess all');
+    for (const session of findSessions(sessionList, addresses)) {
       await askWorker(master, worker, `shutdown session ${session}`);
       count++;
     }
@@ -477,8 +481,8 @@ async function endRequests(master: string, servers: ReadonlySet<string>): Promis
 }
 
 /** Matches sessions by the address of their connection, because their slot may have another server by now. */
-function findSessions(shown: string, addresses: ReadonlySet<string>): readonly string[] {
-  return shown.split(/\n(?=0x)/).flatMap((session) => {
+function findSessions(sessionList: string, addresses: ReadonlySet<string>): readonly string[] {
+  return sessionList.split(/\n(?=0x)/).flatMap((session) => {
     const address = /^ {2}server=.* addr=(\S+)$/m.exec(session)?.[1];
     const id = /^0x[0-9a-f]+/.exec(session)?.[0];
     return id !== undefined && address !== undefined && addresses.has(address) ? [id] : [];

@@ -16,18 +16,18 @@ export interface SurplusWorker extends Worker {
  * @param master the master socket
  */
 export async function findSurplusWorkers(master: string): Promise<readonly SurplusWorker[]> {
-  const old = (await ignoreUnavailable(listWorkers(master), [])).filter(({ isOld }) => isOld);
-  if (old.length < maxOldWorkers) return [];
+  const oldWorkers = (await ignoreUnavailable(listWorkers(master), [])).filter(({ isOld }) => isOld);
+  if (oldWorkers.length < maxOldWorkers) return [];
   const counted: SurplusWorker[] = [];
-  for (const worker of old) {
-    const shown = await ignoreUnavailable(askWorker(master, worker, 'show sess'), '');
+  for (const worker of oldWorkers) {
+    const sessionList = await ignoreUnavailable(askWorker(master, worker, 'show sess'), '');
     // Only the streams of our frontends (`l1`, `l2`, …) count. The command itself appears as a stream of the frontend
     // GLOBAL.
-    counted.push({ ...worker, streams: shown.match(/^0x.* fe=l\d/gm)?.length ?? 0 });
+    counted.push({ ...worker, streams: sessionList.match(/^0x.* fe=l\d/gm)?.length ?? 0 });
   }
   return counted
     .toSorted((a, b) => a.streams - b.streams || b.pid - a.pid)
-    .slice(0, old.length + 1 - maxOldWorkers);
+    .slice(0, oldWorkers.length + 1 - maxOldWorkers);
 }
 
 /** Returns the fallback if HAProxy does not respond. That must not prevent the reload, which may be what repairs it. */

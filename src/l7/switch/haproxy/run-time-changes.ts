@@ -30,11 +30,11 @@ export async function replaceMap(socket: string, entries: Entries): Promise<void
 
 /** Whether the map has these entries and no others. */
 export async function hasEntries(socket: string, entries: Entries): Promise<boolean> {
-  const shown = await sendCommand(socket, `show map ${mapFile}`);
+  const mapListing = await sendCommand(socket, `show map ${mapFile}`);
   // Each line begins with an address in memory.
-  const found = new Set(shown.split('\n').map((line) => line.slice(line.indexOf(' ') + 1)));
+  const found = new Set(mapListing.split('\n').map((line) => line.slice(line.indexOf(' ') + 1)));
   return (
-    countLines(shown) === entries.length && entries.every(([key, value]) => found.has(`${key} ${value}`))
+    countLines(mapListing) === entries.length && entries.every(([key, value]) => found.has(`${key} ${value}`))
   );
 }
 
@@ -74,7 +74,8 @@ export interface ServerChanges {
   readonly removals: readonly string[];
 }
 
-type Servers = (
+/** Returns the server in a slot of a backend section. Both numbers count from 0. */
+type ServerInSlot = (
   backend: number,
   slot: number,
 ) => { readonly server: string; readonly weight: number } | undefined;
@@ -85,7 +86,7 @@ type Servers = (
  */
 export function findServerChanges(
   backends: readonly BackendSection[],
-  before: readonly BackendSection[] | Servers,
+  before: readonly BackendSection[] | ServerInSlot,
 ): ServerChanges {
   const [currentServerOf, knownSections] =
     typeof before === 'function' ? [before, []] : [serversOf(before), before];
@@ -94,25 +95,25 @@ export function findServerChanges(
   for (const backend of [...backends.keys()].filter((index) => backends[index] !== knownSections[index])) {
     const { slots = [], weights } = backends[backend] ?? {};
     for (const [slot, server] of slots.entries()) {
-      const known = currentServerOf(backend, slot);
+      const currentServer = currentServerOf(backend, slot);
       if (server === undefined) {
-        if (known !== undefined) removals.push(`set server ${nameOf(backend, slot)} state maint`);
+        if (currentServer !== undefined) removals.push(`set server ${nameOf(backend, slot)} state maint`);
         continue;
       }
       const weight = weightOf(server, weights);
-      if (known?.server === server && known.weight === weight) continue;
+      if (currentServer?.server === server && currentServer.weight === weight) continue;
       const name = nameOf(backend, slot);
       const setWeight = `set server ${name} weight ${weight}`;
-      if (known?.server === server) {
+      if (currentServer?.server === server) {
         // A server is set to weight 0 only after the new servers have been added.
         (weight === 0 ? removals : additions).push(setWeight);
         continue;
       }
-      const split = server.lastIndexOf(':');
-      const address = server.slice(0, split).replace(/^\[|\]$/g, '');
+      const portSeparator = server.lastIndexOf(':');
+      const address = server.slice(0, portSeparator).replace(/^\[|\]$/g, '');
       additions.push(
         // The port is an offset, as in the configuration.
-        `set server ${name} addr ${address} port +${server.slice(split + 1)}`,
+        `set server ${name} addr ${address} port +${server.slice(portSeparator + 1)}`,
         setWeight,
         `set server ${name} state ready`,
       );
@@ -122,7 +123,7 @@ export function findServerChanges(
 }
 
 /** The servers that HAProxy has when it has these backends. */
-function serversOf(backends: readonly BackendSection[]): Servers {
+function serversOf(backends: readonly BackendSection[]): ServerInSlot {
   return (backend, slot) => {
     const { slots, weights } = backends[backend] ?? {};
     const server = slots?.[slot];
@@ -139,7 +140,7 @@ function nameOf(backend: number, slot: number): string {
 }
 
 /** Queries HAProxy for the servers that get requests. The columns are those of version 1 of the output format. */
-export async function readServers(socket: string): Promise<Servers> {
+export async function readServers(socket: string): Promise<ServerInSlot> {
   const state = await sendCommand(socket, 'show servers state');
   const found = new Map(
     state.split('\n').flatMap((line) => {

@@ -15,8 +15,8 @@ import { formatSessionKeys } from './session-keys.ts';
 /** How a desired state becomes HAProxy's files. */
 export interface FileOptions {
   readonly settings: ProcessSettings;
-  /** The hash that identifies the configuration; see `markOf`. */
-  readonly mark: string;
+  /** The hash that identifies the configuration; see `configurationHashOf`. */
+  readonly configurationHash: string;
   /** Throws if HAProxy rejects the configuration. */
   readonly check?: ((file: string) => void) | undefined;
 }
@@ -25,16 +25,17 @@ export interface FileOptions {
 export class StateFiles {
   readonly #stateDirectory: string;
   /** This file exists while HAProxy may have changes that the other files lack. */
-  readonly #marker: string;
+  readonly #unsavedFile: string;
   #isBehind: boolean;
-  #marked: { readonly desired: DesiredSwitchState; readonly mark: string } | undefined;
+  #lastHashed: { readonly desired: DesiredSwitchState; readonly configurationHash: string } | undefined;
 
   constructor(stateDirectory: string) {
     this.#stateDirectory = stateDirectory;
-    this.#marker = join(switchFolderOf(stateDirectory), 'unsaved');
-    this.#isBehind = existsSync(this.#marker);
+    this.#unsavedFile = join(switchFolderOf(stateDirectory), 'unsaved');
+    this.#isBehind = existsSync(this.#unsavedFile);
   }
 
+  /** Whether the files may lack changes that the running HAProxy has. */
   get isBehind(): boolean {
     return this.#isBehind;
   }
@@ -43,7 +44,9 @@ export class StateFiles {
   setBehind(isBehind: boolean): void {
     if (isBehind === this.#isBehind) return;
     withWriteErrors(() =>
-      isBehind ? writeFileSync(this.#marker, '', { mode: 0o600 }) : rmSync(this.#marker, { force: true }),
+      isBehind
+        ? writeFileSync(this.#unsavedFile, '', { mode: 0o600 })
+        : rmSync(this.#unsavedFile, { force: true }),
     );
     this.#isBehind = isBehind;
   }
@@ -53,23 +56,28 @@ export class StateFiles {
    * @param settings must be the same in each call, apart from `hasSessionKeys`, because the hash is cached by the
    * desired state
    */
-  markOf(desired: DesiredSwitchState, settings: ProcessSettings): string {
-    const last = this.#marked;
-    const mark =
-      last !== undefined && hasSameShape(last.desired, desired) ? last.mark : hash(desired, settings);
-    this.#marked = { desired, mark };
-    return mark;
+  configurationHashOf(desired: DesiredSwitchState, settings: ProcessSettings): string {
+    const last = this.#lastHashed;
+    const configurationHash =
+      last !== undefined && hasSameShape(last.desired, desired)
+        ? last.configurationHash
+        : hashConfiguration(desired, settings);
+    this.#lastHashed = { desired, configurationHash };
+    return configurationHash;
   }
 
   /**
    * @returns whether anything has changed
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
-  write(desired: DesiredSwitchState, { settings, mark, check = () => {} }: FileOptions): boolean {
+  write(
+    desired: DesiredSwitchState,
+    { settings, configurationHash, check = () => {} }: FileOptions,
+  ): boolean {
     const { configuration } = desired;
     const files = {
       ...desired,
-      configuration: formatConfiguration(configuration, settings, mark),
+      configuration: formatConfiguration(configuration, settings, configurationHash),
       certificateLists: formatCertificateLists(configuration.listeners),
       sessionKeys: formatSessionKeys(desired.sessionKeys, configuration.listeners),
       entries: listEntries(desired.rows),
@@ -79,7 +87,7 @@ export class StateFiles {
   }
 }
 
-function hash(
+function hashConfiguration(
   { configuration, allocations, certificates }: DesiredSwitchState,
   settings: ProcessSettings,
 ): string {

@@ -18,9 +18,9 @@ export function findTakenPorts(binds: readonly string[]): ReadonlySet<string> {
  * and send clients before HAProxy is there.
  */
 function canBind(bind: string): boolean {
-  const split = bind.lastIndexOf(':');
-  const ip = parseIpAddress(bind.slice(0, split).replace(/^\[|\]$/g, ''));
-  const address = encodeSocketAddress(ip, Number(bind.slice(split + 1)));
+  const portSeparator = bind.lastIndexOf(':');
+  const ip = parseIpAddress(bind.slice(0, portSeparator).replace(/^\[|\]$/g, ''));
+  const address = encodeSocketAddress(ip, Number(bind.slice(portSeparator + 1)));
   const libc = loadLibc();
   const fd = libc.socket(socketDomains[ipFamily(ip)], SOCK_STREAM, 0);
   if (fd < 0) return false;

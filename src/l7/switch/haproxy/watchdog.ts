@@ -109,9 +109,14 @@ export class Watchdog {
     // If the master does not respond, only the master counts, because a worker also seems silent while the master loads
     // its configuration.
     if (this.#masterProbe.state === 'Waiting') return [master];
-    const old = this.#workers.filter(({ pid, isOld }) => isOld && readProcessState(pid) === 'Stopped');
+    const stoppedOldWorkers = this.#workers.filter(
+      ({ pid, isOld }) => isOld && readProcessState(pid) === 'Stopped',
+    );
     const current = this.#workers.find(({ isOld }) => !isOld)?.pid ?? master;
-    return [...(this.#workerProbe.state === 'Waiting' ? [current] : []), ...old.map(({ pid }) => pid)];
+    return [
+      ...(this.#workerProbe.state === 'Waiting' ? [current] : []),
+      ...stoppedOldWorkers.map(({ pid }) => pid),
+    ];
   }
 
   /** Logs an exit that has not been logged yet. */
@@ -126,11 +131,11 @@ export class Watchdog {
 /** A repeated query of one socket. At most one is in flight, so that queries do not fill the socket's backlog. */
 class Probe {
   state: 'Responded' | 'Waiting' | 'Unreachable' = 'Responded';
-  readonly #ask: () => Promise<unknown>;
+  readonly #query: () => Promise<unknown>;
   #isInFlight = false;
 
-  constructor(ask: () => Promise<unknown>) {
-    this.#ask = ask;
+  constructor(query: () => Promise<unknown>) {
+    this.#query = query;
   }
 
   send(): void {
@@ -141,7 +146,7 @@ class Probe {
     this.#isInFlight = true;
     this.state = 'Waiting';
     try {
-      await this.#ask();
+      await this.#query();
       this.state = 'Responded';
     } catch (error) {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;

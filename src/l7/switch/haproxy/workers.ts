@@ -8,8 +8,8 @@ export interface Worker {
 
 /** @param master the socket of the master. @throws LvsError LVS_SWITCH_UNAVAILABLE */
 export async function listWorkers(master: string): Promise<readonly Worker[]> {
-  const shown = await askMaster(master, 'show proc');
-  return shown.split('# old workers').flatMap((part, index) =>
+  const processList = await askMaster(master, 'show proc');
+  return processList.split('# old workers').flatMap((part, index) =>
     [...part.matchAll(/^(\d{1,10})\s+worker\s/gm)].map(([, pid]) => ({
       pid: Number(pid),
       isOld: index > 0,

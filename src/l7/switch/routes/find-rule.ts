@@ -66,7 +66,7 @@ export function findDecision<Outcome>(
  * Returns the tests of a condition that a request fails. The type `Required` forces each new kind of test to be handled
  * here.
  */
-export function findUnmet(condition: Condition, request: SampleRequest): Required<Condition> {
+export function findUnmetTests(condition: Condition, request: SampleRequest): Required<Condition> {
   const path = normalizePath(request.path);
   const [, service, ...call] = path.split('/');
   const valuesOf = (name: string) =>
@@ -90,6 +90,7 @@ export function findUnmet(condition: Condition, request: SampleRequest): Require
       (test) => !isMatch(test, firstValueOf(test.name, request.query)),
     ),
     cookie: cookies.includes(condition.cookie) ? undefined : condition.cookie,
+    // A condition that `isDrawn` matches at random, so it counts as unmet.
     isDrawn: condition.isDrawn,
   };
 }

@@ -13,7 +13,7 @@ export interface RouteMatch<Outcome> {
   readonly source?: ServedRoute;
   /** Only requests with this cookie match. */
   readonly cookie?: string | undefined;
-  /** A further condition that, like the cookie, does not change the precedence of the match. */
+  /** A further condition, for a canary. Like the cookie, it does not change the precedence of the match. */
   readonly variant?: Pick<Condition, 'headers' | 'isDrawn'>;
   /** Whether the match belongs to a GRPCRoute. */
   readonly isGrpc?: boolean;
@@ -46,13 +46,16 @@ export interface Condition {
   readonly cookie?: string | undefined;
   /** Whether the request must have the content type of gRPC. */
   readonly isGrpc?: boolean;
-  /** Set if only one in `shareParts` requests matches, at random. */
+  /** Set if only one in `partsPerSplit` requests matches, at random. */
   readonly isDrawn?: true | undefined;
 }
 
 export type ValueMatch = HeaderTest;
 
-/** If a match lists a name twice, the Gateway API counts only the first. */
+/**
+ * Returns what a match tests beyond its host and literal path. `call` holds regular expressions for a gRPC service and
+ * method. If a match lists a name twice, the Gateway API counts only the first.
+ */
 export function conditionOf({ path, call, method, headers, queryParams }: HttpRouteMatch): Condition {
   return {
     path: path.type === 'RegularExpression' ? path.value : undefined,

@@ -41,8 +41,8 @@ export interface TableEdit<Outcome> {
 }
 
 /**
- * Returns `/a/?` for exactly the path `/a`, `/a/` for all paths below it, and `/a` for all that begin with this text.
- * So a request belongs to the longest key with which its own exact key begins.
+ * Returns `/a/?` for exactly the path `/a`, `/a/` for all paths below it, and `/a` for all that begin with this text
+ * (the `start` of a match). So a request belongs to the longest key with which its own exact key begins.
  */
 function pathKeyOf({ match }: RouteMatch<unknown>): string {
   const { path, start, ignoresCase = false } = match;
@@ -52,26 +52,26 @@ function pathKeyOf({ match }: RouteMatch<unknown>): string {
   return ignoresCase && !/[A-Z]/.test(start ?? path.value) ? key.toLowerCase() : key;
 }
 
-/** No path contains a question mark. */
-export const exactEnding = '/?';
+/** Ends the key of an exact path. No path contains a question mark, so it cannot be mistaken for a prefix. */
+export const exactKeySuffix = '/?';
 
 export function exactKeyOf(path: string): string {
-  return path + exactEnding;
+  return path + exactKeySuffix;
 }
 
 /** Returns the exact path, or the prefix followed by `/…`. */
 export function describePathKey(key: string): string {
-  return key.endsWith(exactEnding) ? key.slice(0, -exactEnding.length) : `${key}…`;
+  return key.endsWith(exactKeySuffix) ? key.slice(0, -exactKeySuffix.length) : `${key}…`;
 }
 
 /**
  * Returns the keys that cover a key, the most specific first: `/a/b/?` gives `/a/b/?`, `/a/b/`, `/a/` and `/`.
- * @param hasStarts whether keys may end within a segment
+ * @param hasPartialSegments whether keys may end within a segment
  */
-export function coveringKeys(key: string, hasStarts = true): readonly string[] {
+export function coveringKeys(key: string, hasPartialSegments = true): readonly string[] {
   const found = [key];
   for (let end = key.length - 1; end > 0; end--)
-    if (hasStarts || key[end - 1] === '/') found.push(key.slice(0, end));
+    if (hasPartialSegments || key[end - 1] === '/') found.push(key.slice(0, end));
   return found;
 }
 
@@ -88,52 +88,55 @@ export class RouteTable<Outcome> {
   /** By host, how many of its matches leave requests to wider hosts. A host without any inherits no paths. */
   readonly #inheriting = new Map<string, number>();
   /** Whether any match so far is for a text that may end within a segment, which makes more keys possible. */
-  #hasStarts = false;
+  #hasPartialSegments = false;
 
   /** @returns all hosts and paths that the change can affect */
   update(
     removed: readonly RouteMatch<Outcome>[],
     added: readonly RouteMatch<Outcome>[],
   ): readonly TableEdit<Outcome>[] {
-    this.#hasStarts ||= added.some(({ match }) => match.start !== undefined);
-    const gone = new Set(removed);
-    const fresh = new Set<string>();
-    const changed = new Map<string, readonly string[]>();
+    this.#hasPartialSegments ||= added.some(({ match }) => match.start !== undefined);
+    const removedMatches = new Set(removed);
+    const newHosts = new Set<string>();
+    const changedPaths = new Map<string, readonly string[]>();
     const didInherit = new Map<string, boolean>();
     for (const [host, hostMatches] of Map.groupBy([...removed, ...added], (match) => match.host)) {
-      if (!this.#hosts.has(host)) fresh.add(host);
+      if (!this.#hosts.has(host)) newHosts.add(host);
       const paths = this.#hosts.get(host) ?? new Map<string, readonly RouteMatch<Outcome>[]>();
       this.#hosts.set(host, paths);
       const byPath = Map.groupBy(hostMatches, pathKeyOf);
       for (const [path, pathMatches] of byPath) {
-        const matches = [...(paths.get(path) ?? []), ...pathMatches].filter((match) => !gone.has(match));
+        const matches = [...(paths.get(path) ?? []), ...pathMatches].filter(
+          (match) => !removedMatches.has(match),
+        );
         if (matches.length > 0) paths.set(path, matches);
         else paths.delete(path);
       }
-      changed.set(host, [...byPath.keys()]);
+      changedPaths.set(host, [...byPath.keys()]);
       let count = this.#inheriting.get(host) ?? 0;
       didInherit.set(host, count > 0);
-      for (const match of hostMatches) if (match.hidesWider !== true) count += gone.has(match) ? -1 : 1;
+      for (const match of hostMatches)
+        if (match.hidesWider !== true) count += removedMatches.has(match) ? -1 : 1;
       if (count > 0) this.#inheriting.set(host, count);
       else this.#inheriting.delete(host);
     }
-    const hasWildcard = [...changed.keys()].some((host) => host.startsWith('*'));
-    const edits = [...(hasWildcard ? this.#hosts : changed).keys()].flatMap((host) =>
-      this.#editHost(host, changed, { isNew: fresh.has(host), didInherit: didInherit.get(host) }),
+    const hasWildcard = [...changedPaths.keys()].some((host) => host.startsWith('*'));
+    const edits = [...(hasWildcard ? this.#hosts : changedPaths).keys()].flatMap((host) =>
+      this.#editHost(host, changedPaths, { isNew: newHosts.has(host), didInherit: didInherit.get(host) }),
     );
-    for (const host of changed.keys()) if (this.#hosts.get(host)?.size === 0) this.#hosts.delete(host);
+    for (const host of changedPaths.keys()) if (this.#hosts.get(host)?.size === 0) this.#hosts.delete(host);
     return edits;
   }
 
   #editHost(
     host: string,
-    changed: ReadonlyMap<string, readonly string[]>,
+    changedPaths: ReadonlyMap<string, readonly string[]>,
     before: { readonly isNew: boolean; readonly didInherit: boolean | undefined },
   ): readonly TableEdit<Outcome>[] {
     const inherits = this.#inheriting.has(host);
     const { isNew, didInherit = inherits } = before;
     const hostChain = inherits || didInherit ? matchingHostPatterns(host) : [host];
-    const keys = hostChain.flatMap((name) => changed.get(name) ?? []);
+    const keys = hostChain.flatMap((name) => changedPaths.get(name) ?? []);
     if (keys.length === 0) return [];
     const tablesOf = (names: readonly string[]) => names.flatMap((name) => this.#hosts.get(name) ?? []);
     const tables = tablesOf(inherits ? hostChain : [host]);
@@ -145,7 +148,7 @@ export class RouteTable<Outcome> {
         if (affectsAllPaths || keys.some((key) => path.startsWith(key))) paths.add(path);
     const edits = [...paths].map((path): TableEdit<Outcome> => {
       if (isGone || !tables.some((table) => table.has(path))) return { host, path, matches: undefined };
-      const matches = coveringKeys(path, this.#hasStarts)
+      const matches = coveringKeys(path, this.#hasPartialSegments)
         .flatMap((key) => tables.flatMap((table) => table.get(key) ?? []))
         .filter((match) => match.isForOwnHost !== true || match.host === host);
       return { host, path, matches };
@@ -156,8 +159,10 @@ export class RouteTable<Outcome> {
 
 /**
  * Returns the decision for a path: the matches that can apply to it in their order, up to the first unconditional one.
+ * The matches of Ingresses are ordered twice, by nginx's rank and by length, and one with `onlyBy` counts in only that
+ * order.
  */
-export function decide<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
+export function buildDecision<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
   const ranked = orderMatches(matches.filter(({ match }) => match.onlyBy !== 'Length'));
   // If a path has matches only for the order by length, its empty decision by rank must still ignore case. Otherwise it
   // would prevent the lookup in lower case.

@@ -1,16 +1,16 @@
 /** The resolution of traffic splitting: the smallest share is 1 in 100. */
-export const shareParts = 100;
+export const partsPerSplit = 100;
 
 /**
  * Divides 100 parts by weight, as exactly as whole numbers can. A weight above 0 gets at least one.
  * @param weights at most 16, and at least one of them above 0
  */
-export function divideParts(weights: readonly number[]): readonly number[] {
+export function toPercentages(weights: readonly number[]): readonly number[] {
   const sum = weights.reduce((total, weight) => total + weight, 0);
-  const exact = weights.map((weight) => (weight * shareParts) / sum);
+  const exact = weights.map((weight) => (weight * partsPerSplit) / sum);
   const parts = exact.map((share) => (share > 0 ? Math.max(1, Math.floor(share)) : 0));
-  for (let left = shareParts - parts.reduce((total, part) => total + part, 0); left !== 0;) {
-    const step = Math.sign(left);
+  for (let remaining = partsPerSplit - parts.reduce((total, part) => total + part, 0); remaining !== 0;) {
+    const step = Math.sign(remaining);
     // The backend that is furthest from its exact share, in the direction that is needed.
     const errors = exact.map((share, index) => {
       const part = parts[index] ?? 0;
@@ -18,7 +18,7 @@ export function divideParts(weights: readonly number[]): readonly number[] {
     });
     const furthest = errors.indexOf(Math.max(...errors));
     parts[furthest] = (parts[furthest] ?? 0) + step;
-    left -= step;
+    remaining -= step;
   }
   return parts;
 }
@@ -30,11 +30,11 @@ export function divideParts(weights: readonly number[]): readonly number[] {
  * @returns the parts of each split that the fraction gets
  */
 export function divideFinely(fraction: number): Readonly<Record<'drawn' | 'usual', number>> {
-  const all = shareParts ** 2;
+  const totalSteps = partsPerSplit ** 2;
   const steps = Math.min(
-    Math.max(Math.round(fraction * all), Math.ceil(fraction)),
-    all - Math.ceil(1 - fraction),
+    Math.max(Math.round(fraction * totalSteps), Math.ceil(fraction)),
+    totalSteps - Math.ceil(1 - fraction),
   );
-  const usual = Math.min(Math.floor(steps / (shareParts - 1)), shareParts);
-  return { drawn: steps - usual * (shareParts - 1), usual };
+  const usual = Math.min(Math.floor(steps / (partsPerSplit - 1)), partsPerSplit);
+  return { drawn: steps - usual * (partsPerSplit - 1), usual };
 }

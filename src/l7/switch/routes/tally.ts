@@ -1,5 +1,5 @@
 /** 1 adds a use, and -1 removes one. */
-export type Step = 1 | -1;
+export type UseDelta = 1 | -1;
 
 /**
  * Counts the uses of values by key, and keeps a value as long as it has any. If several values are added for a key, the
@@ -11,7 +11,7 @@ export class Tally<Value> {
   /** The keys that were counted since the last `commit`, and whether each had a value then. */
   #touched = new Map<string, boolean>();
 
-  count(key: string, value: Value, step: Step): void {
+  count(key: string, value: Value, step: UseDelta): void {
     const before = this.#counts.get(key) ?? 0;
     if (!this.#touched.has(key)) this.#touched.set(key, before > 0);
     this.#counts.set(key, before + step);

@@ -7,7 +7,7 @@ import {
   type BackendAllocation,
 } from '../../../../src/l7/switch/desired/backend-allocations.ts';
 import { omittedSectionLine } from '../../../../src/l7/switch/configuration/configuration.ts';
-import { divideParts } from '../../../../src/l7/switch/routes/share.ts';
+import { toPercentages } from '../../../../src/l7/switch/routes/share.ts';
 
 const backend = fc.record({
   key: fc.constantFrom(...Array.from({ length: 40 }, (_, index) => `backend-${index}`)),
@@ -78,7 +78,7 @@ describe('shares', () => {
         weights.filter((list) => list.some((weight) => weight > 0)),
         (list) => {
           const sum = list.reduce((total, weight) => total + weight, 0);
-          const parts = divideParts(list);
+          const parts = toPercentages(list);
           assert.equal(
             parts.reduce((total, part) => total + part, 0),
             100,

@@ -536,7 +536,7 @@ it('ssl-passthrough does not bypass the client certificates of a Gateway', () =>
     ingress('shop', { ...at(shop), tls }, { nginx: { 'ssl-passthrough': 'true' } }),
   );
   assert.deepEqual(
-    [desired.configuration.listeners.map(({ by }) => by), problems],
+    [desired.configuration.listeners.map(({ routesBy }) => routesBy), problems],
     [['Request', 'Request'], ['shop HostClosed']],
   );
 });

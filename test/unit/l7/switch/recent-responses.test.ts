@@ -12,12 +12,16 @@ function counted(good: number, bad: number) {
 it('the recent responses leave out an outage after a minute, and start again with a reload', () => {
   const recent = new RecentResponses();
   recent.reset(0);
-  assert.deepEqual(recent.until(counted(1, 9), 5000).get('site'), { total: 10, serverErrors: 9, seconds: 5 });
+  assert.deepEqual(recent.countRecent(counted(1, 9), 5000).get('site'), {
+    total: 10,
+    serverErrors: 9,
+    seconds: 5,
+  });
   for (let step = 1; step <= 7; step++) recent.add(counted(step, 9), step * 10_000);
-  const later = recent.until(counted(7, 9), 70_000);
+  const later = recent.countRecent(counted(7, 9), 70_000);
   assert.deepEqual(later.get('site'), { total: 6, serverErrors: 0, seconds: 60 });
   recent.reset(71_000);
-  const reloaded = recent.until(counted(50, 10), 73_000);
+  const reloaded = recent.countRecent(counted(50, 10), 73_000);
   assert.deepEqual(reloaded.get('site'), { total: 60, serverErrors: 10, seconds: 2 });
 });
 

@@ -52,7 +52,7 @@ it('a server that leaves has the time of its policy, also when the process ends 
   const { version } = second;
   assert.deepEqual(overdueAfter(second, 200), ['a']);
   assert.ok(second.version > version && second.hasLeft('a'));
-  second.noteEnd(second.overdue);
+  second.markEnded(second.overdue);
   assert.deepEqual(overdueAfter(second, 1), []);
   set(second, ['b']);
   assert.equal(second.hasLeft('a'), false, 'it is forgotten');
@@ -88,7 +88,7 @@ it('a pod has the time until its own end, be it longer or shorter', () => {
   set(drains, []);
   assert.deepEqual(overdueAfter(drains, 1999), []);
   assert.deepEqual(overdueAfter(drains, 1), ['short']);
-  drains.noteEnd(drains.overdue);
+  drains.markEnded(drains.overdue);
   // The pod is gone, and its deadline stays known.
   deadlines.clear();
   assert.deepEqual(overdueAfter(drains, 57_999), []);
@@ -101,7 +101,7 @@ it('a server with sessions counts as gone for as long as its object says that it
   set(drains, [], ['a']);
   assert.equal(drains.hasLeft('a'), false);
   assert.deepEqual(overdueAfter(drains, 10_000), ['a']);
-  drains.noteEnd(drains.overdue);
+  drains.markEnded(drains.overdue);
   set(drains, [], ['a']);
   assert.ok(drains.hasLeft('a'));
   set(drains, ['a']);

@@ -3,7 +3,7 @@ import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { ServerNames } from '../../../../src/l7/switch/server-names.ts';
+import { BackendResolver } from '../../../../src/l7/switch/server-names.ts';
 import { startNameServer } from './name-server.ts';
 
 it('resolves a name again after its TTL, and keeps its addresses while DNS fails', async (test) => {
@@ -17,7 +17,7 @@ it('resolves a name again after its TTL, and keeps its addresses while DNS fails
   };
   const warnings: string[] = [];
   using folder = mkdtempDisposableSync(join(tmpdir(), 'names-'));
-  const names = new ServerNames({
+  const names = new BackendResolver({
     file: join(folder.path, 'names.json'),
     timers,
     nameServers,
@@ -40,7 +40,7 @@ it('resolves a name again after its TTL, and keeps its addresses while DNS fails
   };
   const records = (...addresses: string[]) => new Map([[name, addresses]]);
   state.records = records('198.51.100.2', '198.51.100.1', '2001:db8::1', '::ffff:169.254.169.254');
-  await names.follow([name, '198.51.100.7']);
+  await names.setNames([name, '198.51.100.7']);
   const all = ['198.51.100.1', '198.51.100.2', '2001:db8::1'];
   assert.deepEqual([names.addressesOf(name), names.addressesOf('198.51.100.7')], [all, ['198.51.100.7']]);
 

@@ -16,7 +16,7 @@ it('learns from one server how a backend takes WebSockets, and keeps that while 
   const protocols = new ServerProtocols({ timers: { after: () => () => {} }, onChange: () => {} });
   const answers = [];
   for (const some of [[], [modern], [usual, modern], [], [broken], [usual]]) {
-    await protocols.follow([{ name: 'app', servers: some.map(({ address }) => address) }]);
+    await protocols.setBackends([{ name: 'app', servers: some.map(({ address }) => address) }]);
     answers.push(protocols.hasHttp2WebSockets('app'));
   }
   assert.deepEqual(answers, [false, true, true, true, true, false]);

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { parseCounters } from '../../../../src/l7/switch/haproxy/counters.ts';
 import {
   describeReachedLimits,
-  nameCounters,
+  attachNamesToCounters,
   type SwitchReport,
 } from '../../../../src/l7/switch/switch-report.ts';
 import { createSwitchMetrics } from '../../../../src/l7/switch/switch-metrics.ts';
@@ -42,7 +42,7 @@ it('a backend has the weights of its servers, if they differ', () => {
     lines: [],
     slots: ['10.8.0.1:80', undefined, '10.8.0.2:80'],
   };
-  const { backends } = nameCounters(
+  const { backends } = attachNamesToCounters(
     {
       configuration: { listeners: [], conditionLists: [], backends: [] },
       allocations: [

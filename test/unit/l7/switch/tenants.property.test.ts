@@ -12,7 +12,7 @@ import {
   findRoutesOverQuota,
   measureRoutes,
   validateListeners,
-  withoutExcess,
+  withoutRoutesOverQuota,
 } from '#gateway';
 import { explainRequest } from '../../../../src/l7/switch/desired/explain-request.ts';
 import { Translation } from '../../../../src/l7/switch/desired/translate.ts';
@@ -119,7 +119,7 @@ class Cluster {
     const excess = findRoutesOverQuota(all, quotas);
     const served = all.map((one) => ({
       name: one.gateway.name,
-      routes: withoutExcess(one.listeners, excess.get(one)).flatMap(({ routes }) => routes),
+      routes: withoutRoutesOverQuota(one.listeners, excess.get(one)).flatMap(({ routes }) => routes),
     }));
     const sizes = served.map(({ routes }) =>
       measureRoutes([{ listener: { hostname: undefined }, routes }], quotas.total),
