@@ -11,7 +11,10 @@ import type { ControllerKinds } from './stores/controller-stores.ts';
 
 type OwnerKinds = Pick<ControllerKinds, 'services' | 'gateways' | 'gatewayClasses'>;
 
-/** Reads from the stores which addresses Services and Gateways have and ask for. */
+/**
+ * Reads from the stores which addresses Services and Gateways have and ask for. They are called address owners, because
+ * each gets its addresses through a VirtualService that it owns.
+ */
 export function addressOwnersOf(
   { services, gateways, gatewayClasses }: OwnerKinds,
   servesWithoutClass: boolean,
@@ -69,6 +72,10 @@ export async function whenGatewaysListed(
     await pause(timers, pollMs);
 }
 
+/**
+ * Reduces a Service to what decides its addresses. `named` are those in its spec or in our annotation, `published`
+ * those in its status, and `assigned` those that the controller has recorded on it, which survive a backup.
+ */
 function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwner {
   const { namespace, name, createdAt, isRestored, ports, ingress, accepted, hints } = service;
   const named = desiredAddresses(service);
@@ -126,6 +133,9 @@ function readForeignHints(
   };
 }
 
+/**
+ * `foreign`: another load balancer serves it. `ours`: we serve it. `refused`: it is for us, but we have rejected it.
+ */
 function stateOf(isServedByUs: boolean, accepted: string | undefined): AddressOwner['state'] {
   if (!isServedByUs) return 'foreign';
   return accepted === 'False' ? 'refused' : 'ours';

@@ -16,6 +16,7 @@ export class ChangedStatuses {
   }
 
   /**
+   * @param part the results of the last and of the new decision, for the services that the new one was made for
    * @returns the keys, such as `VirtualService shop/web`, of objects that have a new decision, were written by another
    * client since the last call, or were deleted
    */

@@ -20,12 +20,12 @@ import type { AbsentDirector } from './directors/absent-directors.ts';
 import { FleetHealth } from './directors/fleet-health.ts';
 import type { Programming } from './directors/programming.ts';
 import {
-  affectsAll,
+  affectsAllAddresses,
   affectsAllStatuses,
   changedReports,
   type DecisionContext,
 } from './scope/context-change.ts';
-import { findScope, pickEntries, viewOf, type Scope } from './scope/find-scope.ts';
+import { findScope, pickEntries, viewOfScope, type Scope } from './scope/find-scope.ts';
 import {
   Footprints,
   hasSharingKey,
@@ -54,13 +54,19 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   readonly virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
   readonly realServers = new Map<ObjectKey, RealServerSummary>();
   addressPools: ReadonlyMap<string, AddressPoolDecision> = new Map();
+  // What the directors report about failed health checks.
   health = new FleetHealth([]);
-  /** The decided specs of the VirtualAddress objects ("address records"), by address. */
+  /**
+   * The decided specs of the VirtualAddress objects ("address records"), by address. Each names the VirtualServices
+   * that hold the address.
+   */
   readonly #records: Record<string, VirtualAddressSpec> = {};
   /** The addresses whose decided record differs from the stored one. */
   readonly #unstored = new Set<IpAddress>();
   readonly #states = new Map<ObjectKey, ServiceState>();
-  /** The address requests of each VirtualService that was accepted with its present sharing keys. */
+  /**
+   * The address requests, as text, of each VirtualService that was accepted with its present sharing keys (`sharedAs`).
+   */
   readonly #sharingMembers = new Map<ObjectKey, string>();
   /** The addresses, RealServers and IPVS table size that each VirtualService had at its last decision. */
   readonly #footprints = new Footprints();
@@ -68,9 +74,12 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
    * The services and addresses whose result may change with time or with other services. Every decision includes them.
    */
   #unstable: ClusterPart = { services: [], addresses: [] };
-  /** The VirtualServices that wait for the next report of a director. */
+  /**
+   * The VirtualServices that not all directors have programmed yet. They are decided again at each report of a
+   * director.
+   */
   readonly #unprogrammed = new Set<ObjectKey>();
-  /** The VirtualServices that were last decided with other directors, oldest first. */
+  /** The VirtualServices whose last decision was made before the directors changed, oldest first. */
   readonly #outdated = new Set<ObjectKey>();
   readonly #outdatedBatchSize: number;
   #last: { readonly context: DecisionContext; readonly decisions: Decisions } | undefined;
@@ -94,11 +103,15 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     return this.#records;
   }
 
+  /**
+   * Makes one decision.
+   * @param absent the nodes that should run a director but have no working one
+   */
   update(cluster: ClusterLookup, nowMs: number, absent: readonly AbsentDirector[]): DecidedPart {
     const context = { ...cluster.context, absent };
     const partial = this.#findPartialScope(cluster, context);
     const scope = partial ?? this.#findWholeScope(cluster);
-    const view = viewOf(scope, cluster, this.#records);
+    const view = viewOfScope(scope, cluster, this.#records);
     const last = this.#last && this.#lastDecisionsFor(scope, this.#last.decisions);
     const decided = decide(view, last?.state, nowMs, absent);
     const next =
@@ -120,7 +133,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   /** @returns undefined if the change may affect every VirtualService */
   #findPartialScope(cluster: ClusterLookup, context: DecisionContext): Scope | undefined {
     const before = this.#last?.context;
-    if (before === undefined || affectsAll(before, context)) return undefined;
+    if (before === undefined || affectsAllAddresses(before, context)) return undefined;
     const scope = this.#findScope(cluster, ...this.#followDirectors(before, context));
     const isInPool = createInPoolTest(context);
     for (const ip of scope.addresses) {
@@ -152,6 +165,8 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
 
   #findScope(cluster: ClusterLookup, ...more: readonly ClusterPart[]): Scope {
     const { unreadableServices, possibleHolders } = cluster.context;
+    // `possibleHolders` are the directors that may have VIPs in their kernel. `releasing` lists the VIPs that such a
+    // director still has although no VirtualService claims them.
     const releasing = possibleHolders.flatMap((director) => [...director.releasing] as IpAddress[]);
     const parts = [
       ...more,
@@ -203,7 +218,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   #keepServices({ services }: Scope, last: Decisions | undefined, next: Decisions): void {
     for (const key of last?.realServers.keys() ?? []) this.realServers.delete(key);
     for (const [key, summary] of next.realServers) this.realServers.set(key, summary);
-    const held = addressesByHolder(next.state.allocations.addresses);
+    const addressesByService = addressesByHolder(next.state.allocations.addresses);
     for (const [key, objects] of services) {
       const state = next.state.virtualServices.get(key);
       setOrDelete(this.virtualServices, key, next.virtualServices.get(key));
@@ -211,11 +226,12 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       setOrDelete(this.#sharingMembers, key, next.state.claims.members[key]);
       const footprint = {
         ...tableSizeOf(objects, state?.assignment),
-        addresses: held.get(key) ?? [],
+        addresses: addressesByService.get(key) ?? [],
         realServers: objects.realServers.map(({ entry }) => entry.key),
         hasSharingKey: hasSharingKey(objects),
       };
-      const isGone = !held.has(key) && !state && !objects.owner && objects.realServers.length === 0;
+      const isGone =
+        !addressesByService.has(key) && !state && !objects.owner && objects.realServers.length === 0;
       this.#footprints.set(key, isGone ? undefined : footprint);
     }
   }
@@ -223,7 +239,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   #findUnstable({ services, addresses }: Scope, { view, last, next }: DecidedPart): ClusterPart {
     const { allocations, unstored } = next.state;
     const isInPool = createInPoolTest(view);
-    const isVirtual = (ip: IpAddress): boolean => this.#records[ip] !== undefined || isInPool(ip);
+    const isVipOrInPool = (ip: IpAddress): boolean => this.#records[ip] !== undefined || isInPool(ip);
     const isSettled = (ip: IpAddress): boolean => {
       const record = allocations.addresses[ip];
       const before =
@@ -231,7 +247,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       return record === undefined ? !unstored.has(ip) : record === before && isHeld(record);
     };
     const unstable = [...services].filter(
-      ([key, objects]) => !isStable(objects, next.virtualServices.get(key), isVirtual),
+      ([key, objects]) => !isStable(objects, next.virtualServices.get(key), isVipOrInPool),
     );
     return {
       services: [...view.unreadableServices, ...unstable.map(([key]) => key)],
@@ -256,12 +272,12 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
 
 /**
  * Whether a VirtualService has all that it asks for, and affects other services only by occupying its own addresses.
- * @param isVirtual whether an address is a VIP, or may become one
+ * @param isVipOrInPool whether an address is a VIP, or may become one
  */
 function isStable(
   objects: ServiceObjects,
   decision: VirtualServiceDecision | undefined,
-  isVirtual: (ip: IpAddress) => boolean,
+  isVipOrInPool: (ip: IpAddress) => boolean,
 ): boolean {
   const spec = objects.virtualService?.specOnly.spec;
   // A service for whole networks may conflict with another whose networks overlap. They share no VIP by which
@@ -273,15 +289,20 @@ function isStable(
     !decision.warnings.some(({ reason }) => reason === 'OutsidePool');
   return (
     (spec === undefined || (isServed && assignedIps.length >= requestedAddresses(spec).length)) &&
-    wantedAddresses(objects).every((ip) => assignedIps.includes(ip) || !isVirtual(ip)) &&
-    !serverAddresses(objects).some(isVirtual)
+    wantedAddresses(objects).every((ip) => assignedIps.includes(ip) || !isVipOrInPool(ip)) &&
+    !serverAddresses(objects).some(isVipOrInPool)
   );
 }
 
+/**
+ * Whether an address record is settled: it has holders, none of them has released the address, and it is not being
+ * created from a status (`adopting`).
+ */
 function isHeld({ holders, adopting = false }: VirtualAddressSpec): boolean {
   return !adopting && holders.length > 0 && holders.every(({ releasedAt }) => releasedAt === undefined);
 }
 
+/** Whether a director has rejected the service, or a working director has yet to program it. */
 function awaitsDirectors(
   { verdict: state, programmed, directors }: Programming,
   absent: readonly AbsentDirector[],

@@ -9,8 +9,12 @@ import type { Controller } from './run-controller.ts';
 export type ControllerEndpointOptions = Omit<ProcessEndpointOptions, 'liveness' | 'readiness' | 'pages'> & {
   /** The interval between two leader election attempts. */
   readonly retryPeriodMs: number;
-  /** Returns undefined until the controller has started. */
-  readonly controller: () => Pick<Controller, 'isReady' | 'chartProblem' | 'electionMs'> | undefined;
+  /**
+   * Returns undefined until the controller has started. `chartProblem` says why the pools and peers of the Helm chart
+   * are not applied.
+   */
+  readonly controller: () =>
+    Pick<Controller, 'isReady' | 'chartProblem' | 'lastElectionAttemptMs'> | undefined;
 };
 
 /**
@@ -38,7 +42,7 @@ export function openControllerEndpoint(options: ControllerEndpointOptions): Prom
 }
 
 function checkElection({ controller, clock, retryPeriodMs }: ControllerEndpointOptions): HealthCheck {
-  const attemptedMs = controller()?.electionMs;
+  const attemptedMs = controller()?.lastElectionAttemptMs;
   const sinceMs = attemptedMs === undefined ? 0 : clock.monotonicMs() - attemptedMs;
   return {
     name: 'election',

@@ -19,9 +19,9 @@ export interface ControllerMetricsSource {
   readonly queues: () =>
     | Readonly<Record<QueueName | 'services' | 'gateways', Pick<WorkQueue, 'size' | 'running' | 'added'>>>
     | undefined;
-  /** Undefined while this process does not lead. */
+  /** The nodes that should run a director but have no working one. Undefined while this process does not lead. */
   readonly absentDirectors: () => readonly AbsentDirector[] | undefined;
-  /** Undefined while this process does not lead. */
+  /** The state of load-based weights, by VirtualService. Undefined while this process does not lead. */
   readonly weightPools: () => ReadonlyMap<string, WeightPool> | undefined;
 }
 

@@ -13,7 +13,7 @@ import {
   describePools,
   type AddressPoolDecision,
 } from './addresses/address-pool-decision.ts';
-import { sumUpReports, type ServiceReports } from './directors/service-reports.ts';
+import { combineServiceReports, type ServiceReports } from './directors/service-reports.ts';
 import type { ClusterView, StoredObject } from './stores/cluster-view.ts';
 import type { AbsentDirector } from './directors/absent-directors.ts';
 import { findClientPaths } from './directors/client-paths.ts';
@@ -37,13 +37,17 @@ import {
 } from './directors/programming.ts';
 import { storedStatus, type StoredStatus } from './addresses/stored-status.ts';
 
-/** The content of the status of a VirtualService. */
+/**
+ * The content of the status of a VirtualService: its addresses and ports (the assignment), and what directors report
+ * about it.
+ */
 export interface VirtualServiceDecision extends ServiceAssignment, ServiceReports {
   readonly uid: string;
   readonly generation: number | undefined;
   /** The types of its health checks. */
   readonly check: string;
   readonly weightPolicy: string;
+  /** How many directors have the service in their kernel, and why the others do not. */
   readonly programming: Programming;
   /** The reports of directors that another host on the network uses one of the service's addresses. */
   readonly addressesInUse: readonly AddressInUse[];
@@ -54,7 +58,9 @@ export interface Decisions {
   readonly addressPools: ReadonlyMap<string, AddressPoolDecision>;
   /** The RealServer summaries from `plan`. An unchanged summary keeps its identity. */
   readonly realServers: ReadonlyMap<ObjectKey, RealServerSummary>;
+  /** What the directors report about failed health checks. */
   readonly health: FleetHealth;
+  /** What the leader passes to its next decision. */
   readonly state: LeaderState;
   /** The wall-clock time of the next decision if no event comes first, or undefined if none is needed. */
   readonly wakeAtMs: number | undefined;
@@ -63,6 +69,7 @@ export interface Decisions {
 /**
  * Computes the status of every VirtualService and AddressPool from the stored objects and the leader's state. The
  * result is deterministic. The caller writes what differs from the stored statuses.
+ * @param absent the nodes that should run a director but have no working one
  */
 export function decide(
   view: ClusterView,
@@ -71,14 +78,15 @@ export function decide(
   absent: readonly AbsentDirector[] = [],
 ): Decisions {
   const health = new FleetHealth(workingDirectors(view.directors, absent));
-  const assigned = assignAddresses(view, last, nowMs, (key, server) => health.isDown(key, server));
-  const { allocations, releases, claims, realServers, wakeAtMs } = assigned;
+  const addressDecisions = assignAddresses(view, last, nowMs, (key, server) => health.isDown(key, server));
+  const { allocations, releases, claims, realServers, wakeAtMs } = addressDecisions;
+  // A fleet is the set of directors that should serve a service: usually all of them.
   const fleet = new DirectorFleet(view.directors, absent);
   const routedPools = new Set(
     view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
   );
   const nodeAddresses = listNodeAddresses(view.addressPools.map(({ specOnly }) => specOnly));
-  const inUse = reportsByAddress(
+  const conflictsByAddress = reportsByAddress(
     workingDirectors(view.directors, absent),
     view.addressPools.map(({ specOnly }) => specOnly),
   );
@@ -91,7 +99,7 @@ export function decide(
   const states = new Map<ObjectKey, ServiceState>();
   for (const storedService of view.virtualServices) {
     const { key, uid, object } = storedService.entry;
-    const service = assigned.virtualServices.get(key);
+    const service = addressDecisions.virtualServices.get(key);
     if (service === undefined) continue;
     const { assignment } = service;
     const before = last?.virtualServices.get(key);
@@ -100,7 +108,7 @@ export function decide(
       before?.uid === uid && before.assignment === assignment && before.storedSince === storedSince;
     states.set(key, isSame ? before : { uid, assignment, storedSince });
     const wasProgrammed = wasProgrammedBefore(storedService, assignment);
-    const needed = storedSince && versions.of(storedService, storedSince, wasProgrammed);
+    const neededVersions = storedSince && versions.of(storedService, storedSince, wasProgrammed);
     const addresses = assignment?.addresses.map((address) => {
       const pool = allocations.addresses[address.ip]?.lastPool?.name;
       return pool === undefined ? address : { ...address, pool };
@@ -113,7 +121,11 @@ export function decide(
     const serviceFleet = nodes.length === 0 ? fleet : fleetOfNodes(nodes, view.directors, absent);
     // If a service has the address of a node, only the directors of its nodes are considered, also for its other
     // addresses, because the service is not Ready without these directors.
-    const paths = findClientPaths(serviceFleet.reporting, serviceFleet === fleet ? vips : [], routedPools);
+    const clientPaths = findClientPaths(
+      serviceFleet.reporting,
+      serviceFleet === fleet ? vips : [],
+      routedPools,
+    );
     virtualServices.set(key, {
       uid,
       generation: object.metadata.generation,
@@ -122,14 +134,14 @@ export function decide(
       weightPolicy: object.spec.weightPolicy?.type ?? 'Static',
       programming: serviceFleet.programmingOf({
         object: `VirtualService ${key}`,
-        needed,
+        needed: neededVersions,
         wasProgrammed,
-        paths,
+        paths: clientPaths,
         addresses: vips,
         hasNetworks: assignment?.intercept !== undefined,
       }),
-      addressesInUse: assignment?.addresses.flatMap(({ ip }) => inUse.get(ip) ?? []) ?? [],
-      ...sumUpReports(serviceFleet.reporting, key, paths),
+      addressesInUse: assignment?.addresses.flatMap(({ ip }) => conflictsByAddress.get(ip) ?? []) ?? [],
+      ...combineServiceReports(serviceFleet.reporting, key, clientPaths),
     });
   }
   return {
@@ -150,7 +162,7 @@ export function decide(
 
 /**
  * Lists the types of health check in use. There may be several, because a RealServer may replace the check of its
- * VirtualService.
+ * VirtualService. A RealServer with `refuse` only refuses connections, and has no check.
  */
 function describeChecks(
   { spec }: VirtualServiceResource,
@@ -179,8 +191,8 @@ function findStoredAssignment(
   if (!isStored(stored, assignment)) return undefined;
   // For a new leader, the status may say already that this generation is programmed, but not since which version.
   // Version 0 is used then, which every director has reached.
-  const isKnown = last === undefined && stored.programmedGeneration === generation;
-  return { generation, assignment, version: isKnown ? '0' : resourceVersion };
+  const isAlreadyProgrammed = last === undefined && stored.programmedGeneration === generation;
+  return { generation, assignment, version: isAlreadyProgrammed ? '0' : resourceVersion };
 }
 
 function wasProgrammedBefore(

@@ -15,8 +15,8 @@ const userChangeIntervalMs = { min: 50, max: 400 };
 const backgroundBatchWindowMs = 60;
 /** The time from the end of one decision to the next, for changes that no user made. */
 const backgroundIntervalMs = 500;
-/** The next decision waits this multiple of the last one's duration, which limits CPU use. */
-const restFactor = 3;
+/** The pause after a decision is at least this multiple of its duration, which limits CPU use. */
+const pauseFactor = 3;
 
 export interface DecisionTimerOptions {
   readonly clock: Clock;
@@ -29,9 +29,9 @@ export class DecisionTimer {
   readonly #options: DecisionTimerOptions;
   /** Wall-clock time minus monotonic time, measured at construction. */
   readonly #offsetMs: number;
-  #restUntilMs = 0;
+  #pauseUntilMs = 0;
   #decidedMs = Number.NEGATIVE_INFINITY;
-  /** The first and the last change by users since their last pause. */
+  /** The times of the first and the last change in the current burst of changes by users. */
   #burst = { firstMs: 0, lastMs: Number.NEGATIVE_INFINITY };
   #pending: { readonly dueMs: number; readonly cancel: () => void } | undefined;
   #isStopped = false;
@@ -69,7 +69,7 @@ export class DecisionTimer {
   wake(delayMs: number): void {
     if (this.#isStopped) return;
     const nowMs = this.#options.clock.monotonicMs();
-    const dueMs = Math.max(nowMs + delayMs, this.#restUntilMs);
+    const dueMs = Math.max(nowMs + delayMs, this.#pauseUntilMs);
     if (this.#pending !== undefined && this.#pending.dueMs <= dueMs) return;
     this.#pending?.cancel();
     const cancel = this.#options.timers.after(dueMs - nowMs, () => {
@@ -78,7 +78,7 @@ export class DecisionTimer {
       this.#options.decide();
       const endedMs = this.#options.clock.monotonicMs();
       this.#decidedMs = endedMs;
-      this.#restUntilMs = Math.max(this.#restUntilMs, endedMs + (endedMs - beganMs) * restFactor);
+      this.#pauseUntilMs = Math.max(this.#pauseUntilMs, endedMs + (endedMs - beganMs) * pauseFactor);
     });
     this.#pending = { dueMs, cancel };
   }

@@ -15,7 +15,10 @@ export interface DirectorReconcilerOptions {
   readonly logger: Logger;
 }
 
-/** Marks the Director objects of absent directors, and deletes those that have no node. */
+/**
+ * Marks the Director objects of absent directors (those that should run but do not work), and deletes the Director
+ * objects whose node is gone.
+ */
 export class DirectorReconciler {
   readonly #kinds: ControllerKinds;
   readonly #detector: AbsentDirectors;

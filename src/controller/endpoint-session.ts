@@ -29,17 +29,19 @@ export interface EndpointSessionOptions extends ReconcileQueueOptions {
   /** A fenced client: writes fail when this process does not lead. */
   readonly client: KubeClient;
   readonly statusWriter: StatusWriter;
+  /** Which RealServers may use Services of other namespaces, by a ReferenceGrant. */
   readonly grants: GrantedServices;
   readonly recorder: EventRecorder;
   readonly logger: Logger;
   readonly fieldManager: string;
-  /** The Authorization header for directors. */
+  /** Returns the Authorization header with which the controller polls the directors for their connection counts. */
   readonly authorization: () => Promise<string | undefined>;
   readonly prometheus: PrometheusClient | undefined;
 }
 
 /** What the endpoint session needs from the rest of the leader. */
 interface Leader {
+  /** Logs reconciles that keep failing, and records events for them. */
   readonly failures: FailureReports;
   readonly decisions: Pick<Decisions, 'realServers' | 'health'>;
   /** Whether lvs-operator is being uninstalled, so that the directors have cleaned up and stopped serving. */
@@ -61,6 +63,7 @@ export class EndpointSession {
   readonly #resync: Resync;
   readonly #leader: Leader;
   readonly #reconciler: RealServerReconciler;
+  /** The rules for which addresses may be real servers. */
   readonly #policies = new EndpointPolicies();
   /** Rejected slice writes, by RealServer. The VirtualService's status reports them too. */
   readonly #rejections: RejectedWrites;
@@ -108,8 +111,8 @@ export class EndpointSession {
       relist: (signal) => relist([kinds.pods, kinds.endpointSlices] as WatchedKind<unknown>[], signal),
       onEmpty: enqueueVirtualServiceOf,
       onStatus: (realServer, conditions) => {
-        // The RealServer and the VirtualService of a Gateway are written one after the other, so a missing
-        // VirtualService deserves no event.
+        // For a Gateway, the controller generates a RealServer and a VirtualService, and writes them one after the
+        // other. So a missing VirtualService deserves no event.
         const isInTransit =
           isGatewayServer(realServer) && conditions.some(({ reason }) => reason === 'VirtualServiceNotFound');
         if (!isInTransit) recordTransitions(recorder, realServer, conditions);
@@ -203,10 +206,10 @@ function* changedRealServers(
   all: Iterable<ObjectKey>,
 ): Generator<ObjectKey> {
   for (const key of new Set([...next.realServers.keys(), ...(last?.realServers.keys() ?? [])])) {
-    const [known, now] = [last?.realServers.get(key), next.realServers.get(key)];
+    const [lastSummary, nextSummary] = [last?.realServers.get(key), next.realServers.get(key)];
     const isSame =
-      isEqualJson(known?.rejections ?? [], now?.rejections ?? []) &&
-      isEqualJson(known?.changedWeights ?? {}, now?.changedWeights ?? {});
+      isEqualJson(lastSummary?.rejections ?? [], nextSummary?.rejections ?? []) &&
+      isEqualJson(lastSummary?.changedWeights ?? {}, nextSummary?.changedWeights ?? {});
     if (!isSame) yield key;
   }
 

@@ -4,7 +4,7 @@ import type { WatchedKind } from '#cluster';
 import type { WorkQueue, WorkResult } from '#kube';
 import type { AddressRecords } from '#plan';
 import { whenGatewaysListed } from './address-owners.ts';
-import { RecordWriter } from './addresses/record-writer.ts';
+import { AddressRecordWriter } from './addresses/record-writer.ts';
 import { ChangedStatuses } from './changed-statuses.ts';
 import { ClusterDecisions } from './cluster-decisions.ts';
 import { DecisionTimer } from './decision-timer.ts';
@@ -26,16 +26,21 @@ import { RejectedWrites } from './rejected-writes.ts';
 import { logDecisions } from './decision-log.ts';
 
 export interface LeaderSessionOptions extends EndpointSessionOptions {
+  /** The stored objects that cannot be parsed, by kind. */
   readonly unreadable: UnreadableKinds;
+  /** The addresses that Services and Gateways have and ask for. */
   readonly addressOwners: AddressOwners;
-  /** The API server's clock, because the next leader compares the timestamps in our records with its own time. */
+  /**
+   * The API server's clock, because the next leader compares the timestamps in VirtualAddress objects with its own
+   * time.
+   */
   readonly serverClock: Clock;
   /** Addresses that this process uses for the API server. */
   readonly apiServerAddresses: readonly IpAddress[];
 }
 
 /** The length of a pause between long computations, in which a renewal of the Lease can complete. */
-const renewalMs = 250;
+const leaseRenewalPauseMs = 250;
 
 export type QueueName = 'status' | 'endpoints';
 
@@ -56,18 +61,22 @@ export class LeaderSession {
   readonly #endpoints: EndpointSession;
   readonly #directors: DirectorReconciler;
   readonly #events: ConditionEvents;
-  readonly #addressWriter: RecordWriter;
+  readonly #addressWriter: AddressRecordWriter;
   readonly #statuses: StatusReconciler;
   readonly #timer: DecisionTimer;
   readonly #changedStatuses: ChangedStatuses;
   readonly #decisions = new ClusterDecisions();
-  /** Rejected writes, by VirtualAddress name. The statuses of the address's holders report them. */
+  /**
+   * Rejected writes of address records (VirtualAddress objects), by name. The statuses of the VirtualServices that hold
+   * the address report them.
+   */
   readonly #recordRejections = new RejectedWrites((name) => {
     const ip = addressOfName(name);
     for (const holder of (ip && this.#records[ip]?.holders) ?? [])
       this.#queue.add(`VirtualService ${objectKey(holder)}`);
   });
-  #view: ViewBuilder | undefined;
+  /** Gathers the input of each decision from the stores. */
+  #viewBuilder: ViewBuilder | undefined;
   #unsubscribe: () => void = () => {};
 
   constructor(options: LeaderSessionOptions) {
@@ -84,11 +93,11 @@ export class LeaderSession {
       failures,
       decisions: this.#decisions,
       isWithdrawn: () => isUninstalling(this.absentDirectors),
-      reportUnreadable: (key, signal) => this.#statuses.unreadable('realServers', key, signal),
+      reportUnreadable: (key, signal) => this.#statuses.reportUnreadable('realServers', key, signal),
       enqueueVirtualService: (key) => this.#queue.add(`VirtualService ${key}`),
     });
     this.#events = new ConditionEvents(recorder, timers);
-    this.#addressWriter = new RecordWriter({
+    this.#addressWriter = new AddressRecordWriter({
       client,
       store: kinds.virtualAddresses.store,
       decided: () => this.#records,
@@ -103,7 +112,7 @@ export class LeaderSession {
       events: this.#events,
       clock,
       decisions: this.#decisions,
-      weightBasis: (key) => this.#endpoints.weights.statusOf(key),
+      weightStatusOf: (key) => this.#endpoints.weights.statusOf(key),
       isWithdrawn: () => isUninstalling(this.absentDirectors),
       recordRejection: (ip) => this.#recordRejections.get(virtualAddressName(ip)),
       sliceRejection: (key) => this.#endpoints.rejectionOf(key),
@@ -124,7 +133,7 @@ export class LeaderSession {
     return this.#directors.absent;
   }
 
-  /** The weight pools of the VirtualServices that have load-based weights. */
+  /** The state of load-based weights, for each VirtualService that has them. */
   get weightPools(): ReadonlyMap<ObjectKey, WeightPool> {
     return this.#endpoints.weights.pools;
   }
@@ -150,7 +159,7 @@ export class LeaderSession {
       throw error;
     }
     if (signal.aborted) return;
-    this.#view = new ViewBuilder(this.#options, (urgency) => this.#timer.onChange(urgency));
+    this.#viewBuilder = new ViewBuilder(this.#options, (urgency) => this.#timer.onChange(urgency));
     const beganMs = clock.monotonicMs();
     this.#decide();
     const subscriptions = [
@@ -159,7 +168,7 @@ export class LeaderSession {
     ];
     this.#unsubscribe = () => subscriptions.forEach((unsubscribe) => unsubscribe?.());
     // In a large cluster, the first decision and the first reconcile of all endpoints take seconds each.
-    if (clock.monotonicMs() - beganMs > renewalMs) await pause(timers, renewalMs, signal);
+    if (clock.monotonicMs() - beganMs > leaseRenewalPauseMs) await pause(timers, leaseRenewalPauseMs, signal);
     if (signal.aborted) return;
     this.#endpoints.start(signal);
     this.#queue.start();
@@ -174,7 +183,7 @@ export class LeaderSession {
   async stop(): Promise<void> {
     this.#stop.abort();
     this.#timer.stop();
-    this.#view?.close();
+    this.#viewBuilder?.close();
     this.#unsubscribe();
     await Promise.all([this.#queue.stop(), this.#endpoints.stop()]);
     this.#events.stop();
@@ -197,21 +206,22 @@ export class LeaderSession {
   #decide(resynced?: readonly ObjectKey[]): void {
     const { clock, metrics } = this.#options;
     const beganMs = clock.monotonicMs();
-    const cluster = this.#view?.build(resynced);
+    const cluster = this.#viewBuilder?.build(resynced);
     if (cluster === undefined) return;
     const nowMs = this.#timer.wallMs();
     const wasWithdrawn = isUninstalling(this.absentDirectors);
-    const { names, wakeInMs } = this.#directors.check(beganMs);
-    const part = this.#decisions.update(cluster, nowMs, this.absentDirectors);
-    logDecisions(this.#options.logger, [...(cluster.changed.kinds ?? [])], part);
-    const { view, last, next } = part;
-    for (const name of names) this.#queue.add(`Director ${name}`);
+    const { names: directorNames, wakeInMs } = this.#directors.check(beganMs);
+    const decidedPart = this.#decisions.update(cluster, nowMs, this.absentDirectors);
+    logDecisions(this.#options.logger, [...(cluster.changed.kinds ?? [])], decidedPart);
+    const { view, last, next } = decidedPart;
+    for (const name of directorNames) this.#queue.add(`Director ${name}`);
     if (wasWithdrawn !== isUninstalling(this.absentDirectors)) this.#enqueueAll();
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
     if (this.#decisions.isBehind) this.#timer.onChange('soon');
     recordAddressChanges(this.#options.recorder, view, { last, next });
+    // `unstored` lists the addresses whose VirtualAddress differs from the decision.
     for (const ip of next.state.unstored) this.#queue.add(`VirtualAddress ${virtualAddressName(ip)}`);
-    for (const key of this.#changedStatuses.list(part))
+    for (const key of this.#changedStatuses.list(decidedPart))
       if (resynced === undefined || !this.#queue.resync(key)) this.#queue.add(key);
     this.#endpoints.noteDecision(view, last, next);
     if (next.wakeAtMs !== undefined) this.#timer.wake(Math.max(next.wakeAtMs - nowMs, 0));

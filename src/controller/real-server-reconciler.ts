@@ -53,7 +53,9 @@ export interface RealServerReconcilerOptions {
   readonly logger: Logger;
   /** Which RealServers may use Services of other namespaces. */
   readonly grants: Pick<GrantedServices, 'evaluate' | 'subscribe'>;
-  /** The current endpoint policy. When it changes, the caller enqueues every RealServer. */
+  /**
+   * The current rules for which addresses may be real servers. When they change, the caller enqueues every RealServer.
+   */
   readonly policy: () => ServerPolicy;
   /** The rejections from `plan` for a RealServer (`namespace/name`). When they change, the caller enqueues it. */
   readonly rejectionsOf: (key: ObjectKey) => readonly Rejection[];
@@ -81,13 +83,14 @@ interface RealServerState {
   readonly uid: string;
   statusWrittenMs: number;
   isEmpty: boolean;
+  /** The endpoints that an edit has dropped, and that stay for a few seconds because their successors may follow. */
   readonly lingering: LingeringEndpoints;
   /** The last status that was sent, until the watch delivers the next version. */
   sentStatus: RealServerStatus | undefined;
   conditions: readonly Condition[] | undefined;
 }
 
-/** The endpoints of a RealServer with their weights. */
+/** The endpoints that were found for a RealServer (`resolution`), with their load-based weights. */
 interface WeightedEndpoints {
   readonly resolution: Resolution;
   readonly weights: WeightsOfRealServer | undefined;
@@ -110,6 +113,7 @@ export class RealServerReconciler {
   readonly #slices: SliceView;
   readonly #writer: SliceWriter;
   readonly #states = new Map<ObjectKey, RealServerState>();
+  /** Holds back a mass removal of endpoints after a start, until a second list confirms it. */
   readonly #startupHold: StartupHold;
   #enqueue: (key: ObjectKey) => void = () => {};
 
@@ -130,17 +134,17 @@ export class RealServerReconciler {
    */
   follow(enqueue: (key: ObjectKey) => void): () => void {
     this.#enqueue = enqueue;
-    const endSlices = this.#slices.watch(enqueue);
-    const endOthers = watchRealServerTriggers(this.#options.stores, enqueue, (before, after) =>
+    const unsubscribeSlices = this.#slices.watch(enqueue);
+    const unsubscribeTriggers = watchRealServerTriggers(this.#options.stores, enqueue, (before, after) =>
       this.#isOwnStatusWrite(before, after),
     );
-    const endGrants = this.#options.grants.subscribe(enqueue);
+    const unsubscribeGrants = this.#options.grants.subscribe(enqueue);
     for (const { metadata, spec } of this.#options.stores.realServerSlices.values())
       enqueue(objectKey({ namespace: metadata.namespace, name: spec.realServerName }));
     return () => {
-      endSlices();
-      endOthers();
-      endGrants();
+      unsubscribeSlices();
+      unsubscribeTriggers();
+      unsubscribeGrants();
       this.#enqueue = () => {};
     };
   }
@@ -175,7 +179,7 @@ export class RealServerReconciler {
     // A RealServer of a Gateway may use a Service of another namespace only with a ReferenceGrant. Until the Gateway's
     // routes have been read, that is unknown, and the existing slices stay.
     if (this.#options.grants.evaluate(realServer) === 'unknown')
-      return { kind: 'again', afterMs: unknownGrantMs };
+      return { kind: 'again', afterMs: unknownGrantRetryMs };
     const state = this.#stateOf(key, entry.uid);
     const lookup = this.#lookupFor(realServer, entry.uid);
     const resolution = resolve(realServer, lookup);
@@ -229,9 +233,11 @@ export class RealServerReconciler {
   ): WeightsOfRealServer | undefined {
     const { weights } = this.#options;
     if (weights === undefined) return undefined;
-    const { own } = this.#slices.slicesOf({ ...realServer.metadata, uid });
+    const { own: ownSlices } = this.#slices.slicesOf({ ...realServer.metadata, uid });
     const stored = new Map(
-      own.flatMap(({ resource }) => resource.spec.endpoints.map((endpoint) => [endpoint.address, endpoint])),
+      ownSlices.flatMap(({ resource }) =>
+        resource.spec.endpoints.map((endpoint) => [endpoint.address, endpoint]),
+      ),
     );
     return weights.weigh(realServer, endpoints, stored);
   }
@@ -239,6 +245,7 @@ export class RealServerReconciler {
   #lookupFor(realServer: RealServerResource, uid: string): EndpointLookup {
     const { stores, policy } = this.#options;
     const grant = this.#options.grants.evaluate(realServer);
+    // Some rules reject only new endpoints, and not those that are in a slice already.
     const lenientPolicy = exemptServedEndpoints(policy(), (address) =>
       this.#slices
         .slicesOf({ ...realServer.metadata, uid })
@@ -248,8 +255,8 @@ export class RealServerReconciler {
   }
 
   #stateOf(key: ObjectKey, uid: string): RealServerState {
-    const known = this.#states.get(key);
-    if (known?.uid === uid) return known;
+    const existing = this.#states.get(key);
+    if (existing?.uid === uid) return existing;
     const state = {
       uid,
       statusWrittenMs: Number.NEGATIVE_INFINITY,
@@ -265,16 +272,20 @@ export class RealServerReconciler {
   /** @returns the API server's rejection, or undefined if the slices were stored */
   async #writeSlices(
     owner: SliceOwner,
-    found: readonly SliceEntry[],
+    entries: readonly SliceEntry[],
     signal: AbortSignal,
   ): Promise<KubeError | undefined> {
-    const write = (choose: (own: readonly StoredSlice[]) => readonly SliceEntry[]) =>
+    const write = (choose: (ownSlices: readonly StoredSlice[]) => readonly SliceEntry[]) =>
       catchRejection(() =>
-        this.#writer.write(owner, (own) => this.#withHeldEndpoints(owner, own, choose(own)), signal),
+        this.#writer.write(
+          owner,
+          (ownSlices) => this.#withHeldEndpoints(owner, ownSlices, choose(ownSlices)),
+          signal,
+        ),
       );
-    const rejection = await write(() => found);
+    const rejection = await write(() => entries);
     // A quota may block new slices, but removed endpoints must still leave the existing ones.
-    if (rejection !== undefined) await write((own) => withoutNewEndpoints(own, found));
+    if (rejection !== undefined) await write((ownSlices) => withoutNewEndpoints(ownSlices, entries));
     return rejection;
   }
 
@@ -342,11 +353,11 @@ export class RealServerReconciler {
   /** Adds the endpoints that are not found any more, but stay until a second list confirms their removal. */
   #withHeldEndpoints(
     owner: SliceOwner,
-    own: readonly StoredSlice[],
+    ownSlices: readonly StoredSlice[],
     entries: readonly SliceEntry[],
   ): readonly SliceEntry[] {
     const found = new Set(entries.map(({ address }) => address));
-    const kept = own.flatMap(({ resource: { spec } }) =>
+    const kept = ownSlices.flatMap(({ resource: { spec } }) =>
       spec.endpoints
         .filter(({ address }) => !found.has(address) && this.#startupHold.holds(objectKey(owner), address))
         .map((entry) => storedEntry(spec.ports, entry)),
@@ -363,9 +374,9 @@ export class RealServerReconciler {
       const entry = realServers.entry(key);
       if (entry === undefined || entry.object.metadata.deletionTimestamp !== undefined) continue;
       const { namespace, name } = entry.object.metadata;
-      const { own } = this.#slices.slicesOf({ namespace, name, uid: entry.uid });
+      const { own: ownSlices } = this.#slices.slicesOf({ namespace, name, uid: entry.uid });
       const stored = new Set(
-        own.flatMap(({ resource }) => resource.spec.endpoints.map(({ address }) => address)),
+        ownSlices.flatMap(({ resource }) => resource.spec.endpoints.map(({ address }) => address)),
       );
       existing += stored.size;
       if (stored.size === 0) continue;
@@ -391,4 +402,4 @@ const done: WorkResult = { kind: 'done' };
  * The retry delay while it is unknown whether a RealServer may use a Service of another namespace. A new leader reads
  * all routes within a second.
  */
-const unknownGrantMs = 1000;
+const unknownGrantRetryMs = 1000;

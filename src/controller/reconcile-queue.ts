@@ -22,7 +22,7 @@ export interface QueueWork {
 }
 
 /** A key that has failed too often is retried after this time. A missing role or CRD may exist by then. */
-const resumeMs = 300_000;
+const exhaustedRetryMs = 300_000;
 
 /**
  * Limits how often one key is reconciled. If a Service or Gateway was deleted and its watch event has not arrived yet,
@@ -56,7 +56,7 @@ export function openReconcileQueue(
     onFailure: (key, error, isExhausted) => {
       failures.failed(key, error);
       metrics?.count('lvs_controller_reconcile_errors_total', { kind: splitKey(key).kind });
-      if (isExhausted) queue.add(key, { delayMs: resumeMs });
+      if (isExhausted) queue.add(key, { delayMs: exhaustedRetryMs });
     },
   });
   return queue;

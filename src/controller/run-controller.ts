@@ -35,7 +35,7 @@ export interface ControllerOptions {
   readonly hasSwitches?: boolean | undefined;
   /** Whether the L7 switches serve Ingresses too. @default false */
   readonly hasIngresses?: boolean | undefined;
-  /** @default defaultQuotas */
+  /** The limits on what Gateways and routes may use of the L7 switches. @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
   /** Whether to serve Services of type LoadBalancer without a loadBalancerClass, too. @default false */
   readonly servesWithoutClass?: boolean | undefined;
@@ -71,7 +71,7 @@ export interface Controller {
   /** Why the pools and peers of the Helm release have not been applied since the start. */
   readonly chartProblem?: string | undefined;
   /** The monotonic time of the last leader election attempt. It advances even if the API server is down. */
-  readonly electionMs: number;
+  readonly lastElectionAttemptMs: number;
   /**
    * How the weights of a VirtualService are computed. Only the leader knows.
    * @param key `namespace/name`
@@ -108,10 +108,11 @@ export async function runController(options: ControllerOptions): Promise<Control
   const apiServerAddresses = address === undefined ? [] : [address];
   const prometheus = options.prometheus && new PrometheusClient(options.prometheus);
   const chart = configMap === undefined ? undefined : await followChart({ ...options, configMap });
-  let current: ReturnType<typeof openSession> | undefined;
-  let ended: Promise<unknown> = Promise.resolve();
+  let currentSessions: ReturnType<typeof openSession> | undefined;
+  let previousSessionsStopped: Promise<unknown> = Promise.resolve();
 
-  const begin = (signal: AbortSignal): void => {
+  const beginLeading = (signal: AbortSignal): void => {
+    // The writes of a fenced client fail when this process does not lead.
     const fenced = new KubeClient(fencedTransport(client.transport, election));
     const sessions = openSession(options, {
       kinds,
@@ -121,10 +122,10 @@ export async function runController(options: ControllerOptions): Promise<Control
       prometheus,
     });
     metrics?.count('lvs_controller_leader_sessions_total', {});
-    current = sessions;
-    signal.addEventListener('abort', end, { once: true });
+    currentSessions = sessions;
+    signal.addEventListener('abort', endLeading, { once: true });
     // The previous session may still be stopping. Its writes fail, but two sessions must not decide concurrently.
-    void ended
+    void previousSessionsStopped
       .then(() => Promise.all(sessions.all.map((session) => session.start())))
       .catch((error: unknown) => {
         logger.error('the controller could not start as the leader', {
@@ -132,11 +133,15 @@ export async function runController(options: ControllerOptions): Promise<Control
         });
       });
   };
-  const end = (): void => {
-    if (current === undefined) return;
-    const { all, recorder } = current;
-    current = undefined;
-    ended = Promise.all([ended, ...all.map((session) => session.stop()), recorder.stop()]);
+  const endLeading = (): void => {
+    if (currentSessions === undefined) return;
+    const { all, recorder } = currentSessions;
+    currentSessions = undefined;
+    previousSessionsStopped = Promise.all([
+      previousSessionsStopped,
+      ...all.map((session) => session.stop()),
+      recorder.stop(),
+    ]);
   };
   const election = new LeaderElection({
     client,
@@ -146,7 +151,7 @@ export async function runController(options: ControllerOptions): Promise<Control
     ...time,
     logger,
     ...leaseTimes(lease),
-    onLeading: begin,
+    onLeading: beginLeading,
   });
   const controller: Controller = {
     get isLeading() {
@@ -158,16 +163,16 @@ export async function runController(options: ControllerOptions): Promise<Control
     get chartProblem() {
       return chart?.problem;
     },
-    get electionMs() {
+    get lastElectionAttemptMs() {
       return election.attemptedMs;
     },
-    explainWeights: (key) => current?.session.explainWeights(key),
+    explainWeights: (key) => currentSessions?.session.explainWeights(key),
     stop: async () => {
-      end();
-      await ended;
+      endLeading();
+      await previousSessionsStopped;
       await election.stop();
-      end();
-      await ended;
+      endLeading();
+      await previousSessionsStopped;
       await Promise.all([stopKinds(kinds), chart?.stop()]);
       prometheus?.close();
     },
@@ -178,20 +183,23 @@ export async function runController(options: ControllerOptions): Promise<Control
       controller,
       clock,
       queues: () =>
-        current && {
-          ...current.session.queues,
-          services: current.services.queue,
-          gateways: current.gateways.queue,
+        currentSessions && {
+          ...currentSessions.session.queues,
+          services: currentSessions.services.queue,
+          gateways: currentSessions.gateways.queue,
         },
-      absentDirectors: () => current?.session.absentDirectors,
-      weightPools: () => current?.session.weightPools,
+      absentDirectors: () => currentSessions?.session.absentDirectors,
+      weightPools: () => currentSessions?.session.weightPools,
     });
   startKinds(kinds);
   election.start();
   return controller;
 }
 
-/** Starts everything that writes while this process leads. */
+/**
+ * Creates everything that writes while this process leads. A session is one part of that work, which lasts until the
+ * process loses the Lease.
+ */
 function openSession(
   {
     connection,

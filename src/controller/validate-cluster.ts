@@ -105,17 +105,17 @@ export function validateForCluster(
     ]),
   );
   addServices(reading, objectsByRef, report);
-  for (const written of objectsByRef.values()) {
-    const { kind, metadata, spec } = written.resource;
+  for (const sourced of objectsByRef.values()) {
+    const { kind, metadata, spec } = sourced.resource;
     const poolWarnings = kind === 'AddressPool' ? listPoolWarnings({ metadata, spec }, true) : [];
     for (const warning of kind === 'RealServer'
       ? [findEmptySelectorWarning(spec) ?? []].flat()
       : poolWarnings)
-      report(written, ['spec'], { ...warning, severity: 'warning' });
+      report(sourced, ['spec'], { ...warning, severity: 'warning' });
     if (kind !== 'RealServer' || spec.virtualServiceRef !== undefined) continue;
     const message =
       'spec.virtualServiceRef is required in a cluster; write { name: … } with the name of its VirtualService.';
-    report(written, ['spec'], { severity: 'error', reason: 'MissingField', message });
+    report(sourced, ['spec'], { severity: 'error', reason: 'MissingField', message });
   }
   const resources = groupResources(objectsByRef.values(), reading.brokenObjects.values());
   const hasPools = resources.addressPools.length > 0;
@@ -144,17 +144,19 @@ export function validateForCluster(
     ...suggestGroupWeights(resources),
     ...notes,
   ]) {
-    const written = objectsByRef.get(formatObjectRef(object));
+    const sourced = objectsByRef.get(formatObjectRef(object));
     // A rejected VirtualService has its own message, which its RealServers need not repeat.
-    if (written === undefined || found.reason === 'VirtualServiceNotAccepted') continue;
+    if (sourced === undefined || found.reason === 'VirtualServiceNotAccepted') continue;
     // A VirtualService that the files lack is only a warning, because the cluster may have it already.
     report(
-      written,
+      sourced,
       path,
       found.reason === 'VirtualServiceNotFound' ? { ...found, severity: 'warning' } : found,
     );
   }
   const failureSeverity = values ? 'error' : 'warning';
+  // How an Ingress would be served. `Differs`: not quite as written. `Closed`: its requests would fail. `Unprotected`:
+  // a protection that it asks for would be missing.
   const severities = {
     Served: 'note',
     Differs: 'warning',
@@ -163,10 +165,10 @@ export function validateForCluster(
   } as const;
   const ingresses = predictIngressOutcomes(resources, values ?? {}).map(({ resource, outcome, findings }) => {
     const object = formatObjectRef(objectRefOf(resource));
-    const written = objectsByRef.get(object);
-    if (written !== undefined)
+    const sourced = objectsByRef.get(object);
+    if (sourced !== undefined)
       for (const finding of findings)
-        report(written, ['metadata', 'name'], { ...finding, severity: severities[finding.outcome] });
+        report(sourced, ['metadata', 'name'], { ...finding, severity: severities[finding.outcome] });
     return { object, verdict: outcome };
   });
   const objects = formatCount(reading.objects.size + (reading.services?.length ?? 0), 'object');
@@ -190,8 +192,8 @@ function addServices(
     undefined,
   );
   for (const { value, position } of reading.services ?? []) {
-    const written = parseService({ ...value, metadata: value['metadata'] ?? {} } as KubeObject);
-    const service = withDefaults(written);
+    const parsedService = parseService({ ...value, metadata: value['metadata'] ?? {} } as KubeObject);
+    const service = withDefaults(parsedService);
     // A Service without a class counts as ours only if it has one of our annotations.
     if (!isOurService(service, Object.keys(service.annotations).length > 0)) continue;
     const { namespace, name } = service;

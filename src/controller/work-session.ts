@@ -36,8 +36,11 @@ export interface Reconciler {
 export interface SessionWork {
   /** The name of the queue in metrics. */
   readonly name: string;
-  /** The kinds that it reconciles. */
+  /** The kinds that the session reconciles. */
   readonly subjects: readonly Pick<WatchedKind<unknown>, 'type' | 'store'>[];
+  // @param kinds the stores, wrapped so that each read is tracked: a later change of what was read enqueues the object
+  // whose reconcile has read it
+  // @param reads shares one computed result between reconciles
   createReconciler(
     kinds: TrackedKinds,
     enqueue: (key: string) => void,
@@ -50,7 +53,8 @@ const pollMs = 1000;
 
 /**
  * Reconciles the objects of some kinds while this process leads: each one at the start, and again when anything changes
- * that its last reconcile has read. It shares only the stores with the `LeaderSession`.
+ * that its last reconcile has read (`TrackedReads`). It shares only the stores with the `LeaderSession`, which decides
+ * addresses and endpoints.
  */
 export class WorkSession {
   readonly queue: WorkQueue;

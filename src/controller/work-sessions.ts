@@ -57,6 +57,7 @@ export function gatewaySession(
     ].filter((kind) => kind !== undefined),
     createReconciler: (kinds, enqueue, reads) => new GatewayReconciler({ ...options, kinds, enqueue, reads }),
   });
+  // `switchServices` are the Services through which directors reach the L7 switches, one for each Gateway.
   if (switchServices) session.followOwned(switchServices.store, ({ gateway }) => `Gateway ${gateway}`);
   return session;
 }

@@ -4,7 +4,7 @@ import { evaluateRemoval, formatTime, isEqualJson, objectKey } from '#base';
 import { computeClusterFacts, directorLabel, parseNode } from '#cluster';
 import { groupResources } from '#manifests';
 import { decide } from '../../src/controller/decide.ts';
-import { liveDirectors, possibleHolders } from '../../src/controller/directors/live-directors.ts';
+import { liveDirectors, listPossibleVipHolders } from '../../src/controller/directors/live-directors.ts';
 import { virtualServiceStatus } from '../../src/controller/status/virtual-service-status.ts';
 import { StoredObjects } from '../../src/controller/stores/cluster-view.ts';
 import { KubeSource } from '../../src/director/source/kube-source.ts';
@@ -240,7 +240,7 @@ export class Cluster {
         [...this.#kinds.virtualAddresses].map(([ip, { object }]) => [ip, object.spec]),
       ),
       directors: liveDirectors(directors, nodes),
-      possibleHolders: possibleHolders(directors, nodes),
+      possibleHolders: listPossibleVipHolders(directors, nodes),
       namespaceLabels: new Map(),
       facts: {
         ownAddresses: [],

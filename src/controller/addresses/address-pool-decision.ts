@@ -21,7 +21,10 @@ export interface AddressPoolDecision {
   readonly warnings?: readonly Problem[];
 }
 
-/** Adds to each pool's status the problems that directors report about it, and the warnings about its spec. */
+/**
+ * Adds to each pool's status the problems that directors report about it, and the warnings about its spec. Some
+ * warnings apply only if several directors may hold VIPs (`possibleHolders`).
+ */
 export function addPoolWarnings(
   decisions: ReadonlyMap<string, AddressPoolDecision>,
   { addressPools, possibleHolders }: ClusterView,
@@ -38,7 +41,10 @@ export function addPoolWarnings(
   return all;
 }
 
-/** Computes the status content of every AddressPool, by name. */
+/**
+ * Computes the status content of every AddressPool, by name.
+ * @param records the specs of the VirtualAddress objects, which name the VirtualServices that hold each address
+ */
 export function describePools(
   view: ClusterView,
   records: AddressRecords,
@@ -53,7 +59,7 @@ export function describePools(
     addressPools.map(({ specOnly }) => specOnly),
     namespaceLabels,
   );
-  const list = Object.entries(records).map(([ip, { pool, holders }]) => {
+  const recordedAddresses = Object.entries(records).map(([ip, { pool, holders }]) => {
     const activeHolders = holders.filter(({ releasedAt }) => releasedAt === undefined);
     const [holderOutsidePools] = activeHolders.filter(
       ({ namespace }) => pools.findAdmittingPool(ip as IpAddress, namespace) === undefined,
@@ -61,14 +67,14 @@ export function describePools(
     return {
       ip: ip as IpAddress,
       isReleased: activeHolders.length === 0,
-      leftPool: holderOutsidePools === undefined ? undefined : pool,
+      formerPool: holderOutsidePools === undefined ? undefined : pool,
       owner: objectKey(holderOutsidePools ?? { name: '' }),
     };
   });
   const decisions = new Map(
     addressPools.map(({ entry, specOnly }: StoredObject<AddressPoolResource>) => {
       const { name, generation } = specOnly.metadata;
-      const poolAddresses = list.filter(({ ip }) => pools.get(name)?.addresses.has(ip));
+      const poolAddresses = recordedAddresses.filter(({ ip }) => pools.get(name)?.addresses.has(ip));
       const released = poolAddresses.flatMap(({ ip, isReleased }) => (isReleased ? [ip] : []));
       const decision = {
         uid: entry.uid,
@@ -77,13 +83,15 @@ export function describePools(
         allocated: poolAddresses.filter(({ isReleased }) => !isReleased).length,
         released: released.length,
         releasedAddresses: listReleased(released, records, view),
-        outside: list.filter(({ leftPool }) => leftPool === name).map(({ ip, owner }) => ({ ip, owner })),
+        outside: recordedAddresses
+          .filter(({ formerPool }) => formerPool === name)
+          .map(({ ip, owner }) => ({ ip, owner })),
       };
       const last = cached?.decisions.get(name);
       return [name, last !== undefined && isEqualJson(last, decision) ? last : decision] as const;
     }),
   );
-  const hasReleased = list.some(({ isReleased }) => isReleased);
+  const hasReleased = recordedAddresses.some(({ isReleased }) => isReleased);
   lastResults.set(addressPools, { records, labels: namespaceLabels, hasReleased, decisions });
   return decisions;
 }

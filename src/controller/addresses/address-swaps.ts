@@ -26,13 +26,14 @@ export function findWaitCycles(
       missing.map(([text]) => text),
     );
   }
-  // Thousands may request the same pool, so each request is a graph node between its requesters and the holders.
-  const leaving = [...byKey].flatMap(([key, resource]) =>
+  // Thousands may request the same pool, so each request is a graph node between its requesters and the services that
+  // abandon a fitting address (they still have it, but no longer request it).
+  const abandoned = [...byKey].flatMap(([key, resource]) =>
     requestMatcher.listAbandoned(resource).map((address) => ({ key, address })),
   );
-  const byIp = Map.groupBy(leaving, ({ address }) => address.ip);
+  const byIp = Map.groupBy(abandoned, ({ address }) => address.ip);
   for (const [text, request] of requests) {
-    const candidates = request.kind === 'fixed' ? (byIp.get(request.ip) ?? []) : leaving;
+    const candidates = request.kind === 'fixed' ? (byIp.get(request.ip) ?? []) : abandoned;
     const found = candidates.filter(({ address }) => requestMatcher.canSatisfy(request, address));
     waitsFor.set(
       text,
@@ -45,7 +46,10 @@ export function findWaitCycles(
     .map((members) => members.toSorted(compareByAge));
 }
 
-/** Returns the address records as they would be if all members of a cycle released their addresses at once. */
+/**
+ * Returns the address records (specs of VirtualAddress objects) as they would be if all members of a cycle released
+ * their addresses at once.
+ */
 export function withoutMembers(
   records: AddressRecords,
   members: readonly VirtualServiceResource[],

@@ -14,17 +14,21 @@ type NetworkFacts = Pick<DirectorFacts, 'addressesOfOthers' | 'unservableAddress
 
 /**
  * Adds to the input of `plan` the addresses that other hosts on the network use. Only directors can see these; the
- * controller cannot. If one director reports such an address, no new VirtualService gets it. A VirtualService that
- * already has the address loses it only if no director can serve it.
+ * controller cannot. If one director reports such an address, no new VirtualService gets it (`addressesOfOthers`). A
+ * VirtualService that already has the address loses it only if no director can serve it (`unservableAddresses`).
  * Returns the same object as the last call if nothing has changed, because `plan` compares it by `===`.
  */
 export function addNetworkFacts(facts: DirectorFacts, directors: readonly LiveDirector[]): DirectorFacts {
-  const lists = directors
+  // Only directors that are on a director node and have reported count. An address that a director has `bound` in spite
+  // of the conflict is still served.
+  const addressesByDirector = directors
     .filter(({ isServing, programmedThrough }) => isServing && programmedThrough !== undefined)
     .map(({ addressesInUse }) => listForeignAddresses(addressesInUse.filter(({ bound }) => !bound)));
-  const addressesOfOthers = [...new Set<IpAddress>(lists.flat())].toSorted();
+  const addressesOfOthers = [...new Set<IpAddress>(addressesByDirector.flat())].toSorted();
   if (addressesOfOthers.length === 0) return facts;
-  const unservableAddresses = addressesOfOthers.filter((ip) => lists.every((list) => list.includes(ip)));
+  const unservableAddresses = addressesOfOthers.filter((ip) =>
+    addressesByDirector.every((list) => list.includes(ip)),
+  );
   return withNetwork(facts, { addressesOfOthers, unservableAddresses });
 }
 

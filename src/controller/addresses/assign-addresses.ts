@@ -34,7 +34,7 @@ import { assignNetworks, type Assignment } from './assignment.ts';
 import { findWaitCycles, withoutMembers } from './address-swaps.ts';
 import { chooseFirstAddresses, type FirstAddresses, type Origin } from './first-addresses.ts';
 import { passToSuccessors } from './handover.ts';
-import { applyAssignment, markAdoption, recallAllocations, type LeaderState } from './leader-state.ts';
+import { applyAssignment, markAdoption, mergeStoredAllocations, type LeaderState } from './leader-state.ts';
 import { OwnerClaims } from './owner-claims.ts';
 import { describeReleases, releaseAddresses } from './released-addresses.ts';
 import { findSharingMembers } from './sharing-members.ts';
@@ -49,7 +49,7 @@ export type Acceptance =
 
 export interface ServiceAssignment {
   readonly acceptance: Acceptance;
-  /** The assignment in force. A rejected spec keeps the previous one. */
+  /** The addresses and ports in force. A rejected spec keeps the previous ones. */
   readonly assignment: Assignment | undefined;
   /** The messages from `plan` that are not errors. */
   readonly warnings: readonly Rejection[];
@@ -58,6 +58,11 @@ export interface ServiceAssignment {
   readonly weightRange: string;
 }
 
+/**
+ * `allocations` has the address records: the specs of the VirtualAddress objects, which name the VirtualServices that
+ * hold each address. `releases` says why each released address is not free yet, and `claims` has what Services and
+ * Gateways request beyond the specs of their VirtualServices.
+ */
 export interface AssignedAddresses extends Pick<LeaderState, 'allocations' | 'releases' | 'claims'> {
   readonly virtualServices: ReadonlyMap<ObjectKey, ServiceAssignment>;
   readonly realServers: ReadonlyMap<ObjectKey, RealServerSummary>;
@@ -75,10 +80,15 @@ export function assignAddresses(
   nowMs: number,
   isDown?: IsDown,
 ): AssignedAddresses {
-  const { view, recalled, claims, origins, wakeAtMs: waitsUntilMs } = prepare(stored, last, nowMs);
-  const releases = describeReleases(recalled.addresses, view, last?.releases, nowMs);
-  const before = last?.virtualServices ?? recordedAssignments(recalled.addresses);
-  const desired = computeDesired(view, { allocations: recalled, releases, claims, before });
+  const { view, startingAllocations, claims, origins, wakeAtMs: waitsUntilMs } = prepare(stored, last, nowMs);
+  const releases = describeReleases(startingAllocations.addresses, view, last?.releases, nowMs);
+  const previousAssignments = last?.virtualServices ?? recordedAssignments(startingAllocations.addresses);
+  const desired = computeDesired(view, {
+    allocations: startingAllocations,
+    releases,
+    claims,
+    before: previousAssignments,
+  });
   const { virtualServices, realServers } = describeDesired(desired, isDown);
   const acceptances = new Map(
     view.virtualServices.map(({ entry: { key } }) => [
@@ -105,7 +115,9 @@ export function assignAddresses(
   const { records: recordsAfterRelease, wakeAtMs } = releaseAddresses(desired.allocations.addresses, {
     view,
     nowMs,
-    known: last?.allocations.addresses ?? {},
+    lastRecords: last?.allocations.addresses ?? {},
+    // An address is pinned if the holder's own Service or Gateway had it before or asks for it. An address that only
+    // comes from a service with the same sharing key (`partner`) is not.
     isPinned: (holder, ip) =>
       origins.get(objectKey(holder))?.some((origin) => origin.ip === ip && origin.kind !== 'partner') ===
       true,
@@ -126,6 +138,7 @@ export function assignAddresses(
       return requestMatcher().keeps(specOnly, ip) ? undefined : false;
     },
   });
+  // Records that a new leader creates from statuses carry the mark `adopting` until all of them are stored.
   const records = markAdoption(recordsAfterRelease, view);
   const isSame = records === desired.allocations.addresses;
   const allocations = isSame ? desired.allocations : { ...desired.allocations, addresses: records };
@@ -134,7 +147,7 @@ export function assignAddresses(
     const summary = virtualServices.get(key);
     const kept = recorded.get(key)?.assignment ?? storedNetworks(object);
     const decided = key === firstToRelease ? kept : assignmentFrom(summary, kept);
-    const previous = before.get(key)?.assignment;
+    const previous = previousAssignments.get(key)?.assignment;
     return {
       acceptance: withAddressOrigin(
         acceptances.get(key) ?? accepted,
@@ -157,25 +170,27 @@ export function assignAddresses(
 }
 
 /**
- * Returns the input of `plan`: the VirtualServices with their first addresses filled in, and the address records
- * (`recalled`), which are the specs of the VirtualAddress objects. What has not changed keeps its identity.
+ * Returns the input of `plan`: the VirtualServices, with addresses filled in where a Service or Gateway has none yet
+ * but should get a certain one, and the address records to start from. `origins` says where each such address comes
+ * from. What has not changed keeps its identity.
  */
 function prepare(
   view: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
-): FirstAddresses & Pick<LeaderState, 'claims'> & { readonly recalled: Allocations } {
-  const allocations = recallAllocations(view, last, nowMs);
+): FirstAddresses & Pick<LeaderState, 'claims'> & { readonly startingAllocations: Allocations } {
+  const allocations = mergeStoredAllocations(view, last, nowMs);
   const { addresses: records } = allocations;
   const pools = compilePools(specsOf(view.addressPools), view.namespaceLabels);
   const input = { view, records, pools, owners: new OwnerClaims(view.addressOwners, records, pools), nowMs };
-  const first = chooseFirstAddresses(input);
+  const firstAddresses = chooseFirstAddresses(input);
   const members = findSharingMembers(view, last?.claims.members);
-  const addresses = passToSuccessors({ ...input, view: first.view });
+  // An address that a VirtualService has left passes at once to its successor in the namespace, as after a rename.
+  const addresses = passToSuccessors({ ...input, view: firstAddresses.view });
   return {
-    ...first,
-    claims: keepIfEqual(last?.claims, { ...first.claims, members }),
-    recalled: addresses === records ? allocations : { ...allocations, addresses },
+    ...firstAddresses,
+    claims: keepIfEqual(last?.claims, { ...firstAddresses.claims, members }),
+    startingAllocations: addresses === records ? allocations : { ...allocations, addresses },
   };
 }
 

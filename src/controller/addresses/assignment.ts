@@ -8,7 +8,10 @@ import {
 } from '#api';
 import { formatCidr, isEqualJson } from '#base';
 
-/** The addresses and ports in the status of a VirtualService. */
+/**
+ * The addresses and ports in the status of a VirtualService. `intercept` has the networks of a service that balances
+ * whole networks instead of a VIP.
+ */
 export interface Assignment {
   readonly addresses: readonly VirtualServiceStatusAddress[];
   readonly ports: readonly VirtualServiceStatusPort[];

@@ -23,10 +23,15 @@ export type Origin =
 
 export interface FirstAddresses {
   /**
-   * The view, in which each request without an address now names the address that its Service or Gateway should get.
+   * The cluster's objects, in which each request without an address now names the address that its Service or Gateway
+   * should get.
    */
   readonly view: ClusterView;
   readonly origins: ReadonlyMap<ObjectKey, readonly Origin[]>;
+  /**
+   * For `plan`: the addresses that pools must not give to other objects (`reserved`), those that clients know
+   * (`published`), and why a VirtualService must not get an address yet (`waiting`).
+   */
   readonly claims: Omit<AddressClaims, 'members'>;
   /** The wall-clock time at which a VirtualService stops waiting for a restore. */
   readonly wakeAtMs: number | undefined;
@@ -37,6 +42,11 @@ export interface FirstAddressesInput {
   /** The specs of the VirtualAddress objects, which record who holds each address. */
   readonly records: AddressRecords;
   readonly pools: Pools;
+  /**
+   * The Services and Gateways ("owners" of VirtualServices). An owner has `named` addresses in its spec, `published`
+   * ones in its status, `assigned` ones that we recorded on it before a backup, and `hinted` ones in another load
+   * balancer's annotation. An address is granted once its VirtualAddress names the owner's VirtualService.
+   */
   readonly owners: OwnerClaims;
   readonly nowMs: number;
 }
@@ -72,12 +82,13 @@ const recordWaitMs = 60_000;
 /** How long after the creation of a pool a restored Service waits for the pool that has its address. */
 const poolWaitMs = 10_000;
 
-type Entry = NonNullable<VirtualServiceResource['spec']['addresses']>[number];
+/** One entry of `spec.addresses`. */
+type AddressEntry = NonNullable<VirtualServiceResource['spec']['addresses']>[number];
 type PoolRequest = AddressRequest & { readonly kind: 'pool' };
-type Choice = { readonly entry: Entry; readonly origin?: Origin };
+type Choice = { readonly entry: AddressEntry; readonly origin?: Origin };
 
 /** Keeps a completed VirtualService the same object while it is equal, because `plan` compares it by `===`. */
-const completed = new WeakMap<VirtualServiceResource, VirtualServiceResource>();
+const completedResources = new WeakMap<VirtualServiceResource, VirtualServiceResource>();
 
 class FirstAddressChooser {
   readonly origins = new Map<ObjectKey, readonly Origin[]>();
@@ -108,8 +119,8 @@ class FirstAddressChooser {
     const next = owner === undefined ? resource : this.#withChoices(resource, owner);
     if (granted.length === 0) this.#waitForEarlierClaims(next);
     if (next === resource) return resource;
-    const kept = keepIfEqual(completed.get(resource), next);
-    completed.set(resource, kept);
+    const kept = keepIfEqual(completedResources.get(resource), next);
+    completedResources.set(resource, kept);
     return kept;
   }
 
@@ -146,8 +157,8 @@ class FirstAddressChooser {
     const origins = choices.flatMap(({ origin }) => origin ?? []);
     this.origins.set(owner.key, origins);
     if (owner.published.length > 0) this.published[owner.key] = owner.published;
-    const isOpen = choices.some(({ entry }, index) => entry.ip === undefined && !recorded.has(index));
-    if (isOpen && granted.length === 0) this.#awaitRestore(owner);
+    const lacksAddress = choices.some(({ entry }, index) => entry.ip === undefined && !recorded.has(index));
+    if (lacksAddress && granted.length === 0) this.#awaitRestore(owner);
     const { addressFamilies: _replaced, ...spec } = resource.spec;
     // `plan` breaks ties between objects of the same second by uid. That is random, so it is removed.
     const { uid: _random, ...metadata } = resource.metadata;
@@ -156,6 +167,7 @@ class FirstAddressChooser {
     );
     return {
       ...resource,
+      // `rankOf` gives the VirtualService the age of its owner, by which it competes for addresses.
       metadata: granted.length === 0 ? { ...metadata, ...rankOf(owner) } : resource.metadata,
       spec: isChanged ? { ...spec, addresses: choices.map(({ entry }) => entry) } : resource.spec,
     };
@@ -216,8 +228,10 @@ class FirstAddressChooser {
   ): (Origin & { readonly ip: IpAddress }) | undefined {
     const { owners } = this.#input;
     const { kind, published, assigned, hinted } = owner;
-    const known = published.find((ip) => fits(ip) && (kind === 'Service' || owners.isAdmitted(owner, ip)));
-    if (known !== undefined) return { kind: 'status', ip: known };
+    const publishedIp = published.find(
+      (ip) => fits(ip) && (kind === 'Service' || owners.isAdmitted(owner, ip)),
+    );
+    if (publishedIp !== undefined) return { kind: 'status', ip: publishedIp };
     const restored = assigned.find((ip) => fits(ip) && owners.canRestore(owner, ip));
     if (restored !== undefined) return { kind: 'backup', ip: restored };
     const ip = hinted?.ips.find((candidate) => fits(candidate));
@@ -236,9 +250,9 @@ class FirstAddressChooser {
     const { hinted, published } = owner;
     if (hinted === undefined || !taken.every((ip) => hinted.ips.includes(ip))) return [];
     const granted = this.#input.owners.grantedTo(owner.key);
-    const had = granted.length > 0 ? granted : published;
+    const currentIps = granted.length > 0 ? granted : published;
     return hinted.ips
-      .filter((ip) => !taken.includes(ip) && (had.length === 0 || had.includes(ip)))
+      .filter((ip) => !taken.includes(ip) && (currentIps.length === 0 || currentIps.includes(ip)))
       .filter((ip) => requests.some(({ family }) => family === ipFamily(ip)))
       .map((ip) => ({ entry: { ip }, origin: { kind: 'annotation', ip, key: hinted.key } }));
   }
@@ -248,7 +262,7 @@ class FirstAddressChooser {
    * it. The owner joins the first address of its group on which its ports are free. Members without an address get one
    * together, through a generated `sharedAs` key.
    */
-  #share(owner: AddressOwner, fits: (ip: IpAddress) => boolean): Pick<Entry, 'ip' | 'sharedAs'> {
+  #share(owner: AddressOwner, fits: (ip: IpAddress) => boolean): Pick<AddressEntry, 'ip' | 'sharedAs'> {
     const { owners, records } = this.#input;
     // A number stands for an address that a pool has yet to choose.
     const portsByAddress = new Map<IpAddress | number, AddressOwner['ports']>();
@@ -267,14 +281,14 @@ class FirstAddressChooser {
     for (const member of withoutAddress) {
       const isFree = (held: AddressOwner['ports']): boolean =>
         !held.some((heldPort) => member.ports.some((port) => doPortsOverlap(heldPort, port)));
-      const [place, held] = [...portsByAddress].find(([, ports]) => isFree(ports)) ?? [
+      const [address, held] = [...portsByAddress].find(([, ports]) => isFree(ports)) ?? [
         portsByAddress.size,
         [],
       ];
       // The space keeps this key apart from those that users can write.
       if (member === owner)
-        return typeof place === 'number' ? { sharedAs: `${owner.sharingKey} ${place}` } : { ip: place };
-      portsByAddress.set(place, [...held, ...member.ports]);
+        return typeof address === 'number' ? { sharedAs: `${owner.sharingKey} ${address}` } : { ip: address };
+      portsByAddress.set(address, [...held, ...member.ports]);
     }
     return {};
   }
@@ -291,7 +305,7 @@ class FirstAddressChooser {
     return this.#groups.get(nameOf(owner)) ?? [];
   }
 
-  /** Whether a VirtualService with the key of this request has an address for it. */
+  /** Whether a VirtualService with the sharing key of this request already has an address for it. */
   #hasAddress(namespace: string, { sharedAs, family, pool }: PoolRequest): boolean {
     const { view, owners } = this.#input;
     return view.virtualServices.some(
@@ -302,6 +316,10 @@ class FirstAddressChooser {
     );
   }
 
+  /**
+   * Makes a VirtualService wait if an older Service or Gateway wants one of its addresses, and has no VirtualService
+   * yet.
+   */
   #waitForEarlierClaims(resource: VirtualServiceResource): void {
     const { view, owners } = this.#input;
     const exists = (key: ObjectKey): boolean =>
@@ -321,7 +339,7 @@ class FirstAddressChooser {
   #awaitRestore({ key, isRestored, createdAt, assigned, namespace }: AddressOwner): void {
     const { view, pools, nowMs } = this.#input;
     const lacksPool = assigned.some((ip) => pools.findAdmittingPool(ip, namespace) === undefined);
-    const starts = [
+    const waits = [
       ...(isRestored && assigned.length === 0 ? [[createdAt, recordWaitMs] as const] : []),
       ...(lacksPool
         ? view.addressPools.map(
@@ -329,7 +347,7 @@ class FirstAddressChooser {
           )
         : []),
     ];
-    const untilMs = Math.max(...starts.map(([since, dueMs]) => Date.parse(since) + dueMs));
+    const untilMs = Math.max(...waits.map(([since, dueMs]) => Date.parse(since) + dueMs));
     if (!(nowMs < untilMs)) return;
     this.wakeAtMs = Math.min(this.wakeAtMs ?? untilMs, untilMs);
     this.waiting[key] =
@@ -337,7 +355,7 @@ class FirstAddressChooser {
   }
 }
 
-function entryOf(request: AddressRequest): Entry {
+function entryOf(request: AddressRequest): AddressEntry {
   const pool = request.pool === undefined ? {} : { pool: request.pool };
   if (request.kind === 'fixed') return { ip: request.ip, ...pool };
   const { family, sharedAs } = request;

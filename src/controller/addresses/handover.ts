@@ -54,7 +54,7 @@ export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
 
 /**
  * Returns the specific addresses that a VirtualService requests. A request for a pool that offers a node's address
- * counts too, unless the service has another address of that family.
+ * counts too, unless the service already has another address of that family.
  */
 function listWanted(
   { metadata, spec }: VirtualServiceResource,
@@ -71,9 +71,9 @@ function listWanted(
 
 /**
  * Returns a test for whether a holder has left an address. The successor need not wait for directors, because they see
- * the two changes in this order and the address stays in its namespace. A successor that a user wrote, rather than a
- * Service or Gateway, waits if no controller saw the holder's deletion, because the holder may be about to be restored
- * from a backup.
+ * the holder leave before the successor arrives, and the address stays in its namespace. A successor that a user wrote,
+ * rather than a Service or Gateway, waits if no controller saw the holder's deletion, because the holder may be about
+ * to be restored from a backup.
  */
 function createHasLeftTest({
   view,
@@ -88,11 +88,12 @@ function createHasLeftTest({
     services ??= new Map(view.virtualServices.map((service) => [service.entry.key, service]));
     const service = services.get(key);
     if (service === undefined) {
-      // The VirtualService of an existing Service is about to be written again.
+      // If its Service or Gateway (the owner) still exists, the VirtualService is about to be written again.
       if (view.unreadableServices.has(key) || owners.ownerAt(key) !== undefined) return false;
       if (owners.ownerAt(successor) !== undefined || !hasUnknownVersion(holder, view)) return true;
-      // No controller saw the holder's deletion. If the successor has a conflict in its status, or a director is
-      // draining the address, the holder really was deleted, because a restore from a backup brings neither.
+      // No controller saw the holder's deletion. If the successor has a conflict in its status, or a director is still
+      // draining the address (`releasing`), the holder really was deleted, because a restore from a backup brings
+      // neither.
       const stored = services.get(successor)?.entry.object;
       const conditions = stored === undefined ? [] : storedStatus(stored).status.conditions;
       return (

@@ -26,7 +26,7 @@ import { storedStatus } from './stored-status.ts';
  * VirtualService has which address, and the next leader starts from them.
  */
 export interface LeaderState {
-  /** The allocations as decided, which may not be stored yet. */
+  /** The address records (specs of VirtualAddress objects) as decided, which may not be stored yet. */
   readonly allocations: Allocations;
   /** The addresses for which the stored record differs from the decided one. */
   readonly unstored: ReadonlySet<IpAddress>;
@@ -43,6 +43,7 @@ export interface LeaderState {
 /** The leader's state for one VirtualService. */
 export interface ServiceState {
   readonly uid: string;
+  /** The addresses and ports that it has. */
   readonly assignment: Assignment | undefined;
   /** The version since which the API server has the current spec with the current assignment, if it does yet. */
   readonly storedSince: StoredAssignment | undefined;
@@ -62,7 +63,7 @@ export interface StoredAssignment {
  * address by deleting its record, and can restore a record.
  * Returns the object of the last decision if nothing has changed.
  */
-export function recallAllocations(
+export function mergeStoredAllocations(
   view: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
@@ -184,8 +185,11 @@ function releaseUnused(
   const hasOther = (holder: AddressHolder, ip: IpAddress): boolean => {
     const key = objectKey(holder);
     const { addresses = [] } = assignmentOf(key) ?? {};
-    const isOnRecord = (other: IpAddress) => records[other]?.holders.some((each) => objectKey(each) === key);
-    return addresses.every((other) => other.ip !== ip) && addresses.some((other) => isOnRecord(other.ip));
+    const isRecordedForHolder = (other: IpAddress) =>
+      records[other]?.holders.some((each) => objectKey(each) === key);
+    return (
+      addresses.every((other) => other.ip !== ip) && addresses.some((other) => isRecordedForHolder(other.ip))
+    );
   };
   const released = candidates.flatMap((ip) => {
     const record = records[ip];

@@ -3,7 +3,10 @@ import { objectKey, parseObjectKey, type IpAddress, type ObjectKey } from '#base
 import { compareByAge, doPortsOverlap, type AddressRecords, type Pools } from '#plan';
 import type { AddressOwner } from '../stores/address-owner.ts';
 
-/** An address that a Service or Gateway has had or names, but that is not recorded for it yet. */
+/**
+ * An address that a Service or Gateway has had or names, but that is not granted to it yet. It is granted once its
+ * record (the spec of its VirtualAddress) lists the owner's VirtualService as a holder.
+ */
 interface Claim {
   readonly owner: AddressOwner;
   readonly ip: IpAddress;
@@ -39,7 +42,10 @@ export class OwnerClaims {
     this.#byIp = Map.groupBy(this.list, ({ ip }) => ip);
   }
 
-  /** The Service or Gateway of ours that has this VirtualService, or will have it. */
+  /**
+   * The Service or Gateway that has this VirtualService, or will have it. One that another load balancer serves
+   * (`foreign`) does not count.
+   */
   ownerAt(key: ObjectKey): AddressOwner | undefined {
     const owner = this.#owners.get(key);
     return owner?.state === 'foreign' ? undefined : owner;
@@ -95,8 +101,8 @@ export class OwnerClaims {
 }
 
 /**
- * Returns the addresses in an owner's status, in its spec, from before a backup and in other load balancers'
- * annotations.
+ * Returns the addresses in an owner's status (`published`), in its spec (`named`), from before a backup (`assigned`)
+ * and in other load balancers' annotations (`hinted`).
  */
 export function addressesClaimedBy({
   published,
@@ -119,8 +125,8 @@ function cannotShareAddress(a: AddressUser, b: AddressUser): boolean {
 
 /**
  * Returns the metadata by which the VirtualService of an owner competes for addresses. The oldest wins, and the time at
- * which the controller happened to write it must not matter. So it is as old as its owner, and older than all if the
- * owner has its address already, or had it before a backup.
+ * which the controller happened to write the VirtualService must not matter. So it counts as being as old as its owner,
+ * and as older than all others if the owner has its address already, or had it before a backup.
  */
 export function rankOf({
   key,

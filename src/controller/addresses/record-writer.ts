@@ -18,10 +18,10 @@ import {
 import type { AddressRecords } from '#plan';
 import type { RejectedWrites } from '../rejected-writes.ts';
 
-export interface RecordWriterOptions {
+export interface AddressRecordWriterOptions {
   readonly client: KubeClient;
   readonly store: ReadableStore<VirtualAddressResource>;
-  /** Returns the records of the last decision. */
+  /** Returns the address records (specs of VirtualAddress objects) of the last decision. */
   readonly decided: () => AddressRecords;
   /** Called once a record is stored, after which the VirtualService's status may list the address. */
   readonly onStored: (virtualService: ObjectKey) => void;
@@ -36,18 +36,18 @@ interface KnownRecord {
 }
 
 /** The retry delay after a conflict. By then the store has caught up with the API server. */
-const conflictMs = 200;
+const conflictRetryMs = 200;
 
 /**
  * Writes the decided records into VirtualAddress objects. Each is named after its address, so if two controllers choose
  * the same address, the API server rejects the second one. A status names an address only after its record is stored.
  */
-export class RecordWriter {
-  readonly #options: RecordWriterOptions;
+export class AddressRecordWriter {
+  readonly #options: AddressRecordWriterOptions;
   /** Our own writes that the watch has not delivered yet. */
   readonly #written = new Map<ObjectKey, KnownRecord>();
 
-  constructor(options: RecordWriterOptions) {
+  constructor(options: AddressRecordWriterOptions) {
     this.#options = options;
   }
 
@@ -82,7 +82,7 @@ export class RecordWriter {
       if (isKubeError(error) && error.isRejection) rejections.note(name, error);
       if (!isKubeError(error, 'LVS_KUBE_CONFLICT') && !isKubeError(error, 'LVS_KUBE_NOT_FOUND')) throw error;
       this.#written.delete(name);
-      return { kind: 'again', afterMs: conflictMs };
+      return { kind: 'again', afterMs: conflictRetryMs };
     }
     rejections.note(name, undefined);
     for (const holder of spec?.holders ?? []) this.#options.onStored(objectKey(holder));

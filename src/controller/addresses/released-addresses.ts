@@ -20,7 +20,7 @@ export interface ReleaseInput {
    * The address records (specs of VirtualAddress objects) of the last decision. If a holder in any other record no
    * longer exists, the resource version of its deletion is unknown.
    */
-  readonly known: AddressRecords;
+  readonly lastRecords: AddressRecords;
   /**
    * Whether a VirtualService has an address. Returns false if it requests other addresses, and undefined if it was
    * deleted or rejected.
@@ -40,13 +40,14 @@ export interface ReleasedRecords {
 }
 
 /**
- * Takes addresses back from VirtualServices that have them no more, and notes since when the others have theirs. Unless
- * it is handed over within its namespace, another one gets a released address when these steps are behind it:
+ * Takes addresses back from the VirtualServices ("holders") that no longer have them. For the other holders, it records
+ * since when they have the address (`since`), and whether it has been served or is pinned (`served`). Unless a released
+ * address is handed over within its namespace, another service gets it only after these steps:
  *
- *   released ─► its status does not name it ─► kept for the same name, after a deletion ─► no director serves it ─► free
+ * released ─► no longer in the status ─► after a deletion, reserved for that name ─► no director serves it ─► free
  */
 export function releaseAddresses(records: AddressRecords, input: ReleaseInput): ReleasedRecords {
-  const { view, nowMs, known, hasAddress, isPinned } = input;
+  const { view, nowMs, lastRecords, hasAddress, isPinned } = input;
   let services: ReadonlyMap<ObjectKey, ServiceStatusSummary> | undefined;
   const now = formatTime(nowMs);
   const dueMs: number[] = [];
@@ -56,8 +57,8 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
     stored: AddressHolder,
   ): AddressHolder | undefined => {
     // A release time in the future comes from a clock that was ahead, and would reserve the address for too long.
-    const isOfFuture = stored.releasedAt !== undefined && releasedMs(stored) > nowMs;
-    const holder = isOfFuture ? { ...stored, releasedAt: now } : stored;
+    const isInFuture = stored.releasedAt !== undefined && releasedMs(stored) > nowMs;
+    const holder = isInFuture ? { ...stored, releasedAt: now } : stored;
     const isStillHeld = hasAddress(holder, ip as IpAddress);
     if (isStillHeld === true && holder.since !== undefined && holder.served === true) return holder;
     const key = objectKey(holder);
@@ -69,11 +70,12 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
       if (holder.since !== undefined && !isFirstServed) return holder;
       return { ...holder, since: holder.since ?? now, ...(isFirstServed ? { served: true } : {}) };
     }
+    // `releasedVersion` is the resource version that directors must reach before they stop serving the address.
     const needsReleasedVersion = holder.releasedVersion === undefined && service !== undefined && !isInStatus;
     if (holder.releasedAt === undefined || needsReleasedVersion) {
       dueMs.push(nowMs);
       const { releasedAt = now } = holder;
-      const version = service?.resourceVersion ?? (known[ip] === undefined ? undefined : view.version);
+      const version = service?.resourceVersion ?? (lastRecords[ip] === undefined ? undefined : view.version);
       return {
         ...holder,
         releasedAt,
@@ -136,21 +138,21 @@ export function describeReleases(
   for (const [ip, record] of Object.entries(records)) {
     const [holder] = record.holders;
     if (holder === undefined || record.holders.some(({ releasedAt }) => releasedAt === undefined)) continue;
-    const before = `${ip} belonged to VirtualService ${objectKey(holder)}`;
+    const formerHolderText = `${ip} belonged to VirtualService ${objectKey(holder)}`;
     const keptUntilMs = keptUntil(holder, record, view);
     const directors = servingDirectors(ip, holder, view);
     const isKept = nowMs < keptUntilMs && !(services ??= summarizeStatuses(view)).has(objectKey(holder));
     releases.set(
       ip,
       directors.length > 0 && !isKept
-        ? `${before}. It is free as soon as ${describeDirectors(directors)} ` +
+        ? `${formerHolderText}. It is free as soon as ${describeDirectors(directors)} ` +
             `${directors.length === 1 ? 'reports' : 'report'} that it is no longer served. ` +
             adviceForDeadDirector(directors)
-        : `${before}, and is kept for that name until ${formatTime(keptUntilMs)} (keepReleasedSeconds). ` +
+        : `${formerHolderText}, and is kept for that name until ${formatTime(keptUntilMs)} (keepReleasedSeconds). ` +
             'Wait until then, or choose another address.',
     );
   }
-  // A user may have deleted the record of an address that is still bound.
+  // A user may have deleted the record of an address that a director still has bound (`releasing`).
   for (const { name, releasing } of view.possibleHolders)
     for (const ip of releasing)
       if (records[ip] === undefined)
@@ -215,7 +217,10 @@ export function hasUnknownVersion({ releasedVersion }: AddressHolder, { version 
   );
 }
 
-/** The directors that may still serve a released address, by name. */
+/**
+ * The names of the directors that may still serve a released address. `possibleHolders` are all directors that may have
+ * VIPs in their kernel, and `releasing` lists the VIPs that one still has although no VirtualService claims them.
+ */
 export function servingDirectors(ip: string, holder: AddressHolder, view: ClusterView): readonly string[] {
   const isUnknown = hasUnknownVersion(holder, view);
   const hasStoppedServing = (director: ClusterView['directors'][number]) =>

@@ -26,6 +26,7 @@ export interface ChartObjects {
   readonly fromHook: readonly string[];
 }
 
+/** One server-side apply. */
 export interface ChartApply {
   readonly object: KubeObject;
   readonly fieldManager: string;
@@ -35,7 +36,7 @@ export interface ChartApply {
 
 /** An apply that makes a pool the user's, so that it stays although the chart's values no longer list it. */
 export interface PoolHandover extends ChartApply {
-  /** If the pool is a default pool, the apply that ends this. It is sent first. */
+  /** If the pool is a default pool, the apply that sets `default: false`. It is sent first. */
   readonly demotion: ChartApply | undefined;
 }
 
@@ -44,21 +45,24 @@ export interface ChartChanges {
   readonly deletions: readonly KubeObject[];
   /** The pools that have left the values while their addresses are in use. They are kept, and become the user's. */
   readonly handovers: readonly PoolHandover[];
-  /** Whether deletions are held back until a listed object exists, which may be the same under a new name. */
+  /**
+   * Whether deletions are held back until all listed objects exist, because a missing one may be the same object under
+   * a new name.
+   */
   readonly isWaiting: boolean;
 }
 
-const resourcePolicy = 'helm.sh/resource-policy';
-const fromValues = `${apiGroup}/from-values`;
-const checksum = `${apiGroup}/values-checksum`;
-const markedUid = `${apiGroup}/values-uid`;
+const resourcePolicyAnnotation = 'helm.sh/resource-policy';
+const fromValuesAnnotation = `${apiGroup}/from-values`;
+const checksumAnnotation = `${apiGroup}/values-checksum`;
+const uidAnnotation = `${apiGroup}/values-uid`;
 
 /**
  * The field manager under which the controller marks objects as the chart's. As a second owner beside Helm, it keeps
  * these annotations through a rollback to 0.3.0, which may be followed by a rollback to revision 1.
  */
 const markManager = 'lvs-chart';
-const marks = { [resourcePolicy]: 'keep', [fromValues]: 'true' };
+const marks = { [resourcePolicyAnnotation]: 'keep', [fromValuesAnnotation]: 'true' };
 
 /**
  * The field manager that sets `helm.sh/resource-policy: keep` on behalf of the user, on each pool that is still in use.
@@ -79,10 +83,10 @@ export function planChartChanges(
 ): ChartChanges {
   const listed = [...chart.byHelm, ...chart.byController];
   // Helm would fail if we created one of its objects first.
-  const awaited = chart.byHelm.filter((object) => findIn(stored, object) === undefined);
-  const foreign = stored.filter((object) => isOfOtherRelease(object, chart));
+  const awaitedFromHelm = chart.byHelm.filter((object) => findIn(stored, object) === undefined);
+  const ofOtherReleases = stored.filter((object) => isOfOtherRelease(object, chart));
   const removed = stored
-    .filter((object) => !foreign.includes(object))
+    .filter((object) => !ofOtherReleases.includes(object))
     .filter(
       (object) => findIn(listed, object) === undefined && isOfChart(object, chart) && !isKeptByUser(object),
     );
@@ -92,12 +96,12 @@ export function planChartChanges(
   const poolsInUse = dueForRemoval.filter((object) => hasAddressesInUse(object, staying, records));
   return {
     applies: listed
-      .filter((object) => !awaited.includes(object) && findIn(foreign, object) === undefined)
+      .filter((object) => !awaitedFromHelm.includes(object) && findIn(ofOtherReleases, object) === undefined)
       .flatMap((object) => appliesFor(object, findIn(stored, object))),
     deletions: dueForRemoval.filter((object) => !poolsInUse.includes(object)),
     handovers: poolsInUse.map((pool) => ({
       ...asUser(pool, {
-        [resourcePolicy]: 'keep',
+        [resourcePolicyAnnotation]: 'keep',
         [removedFromValuesAnnotation]: describeRemovedChartPool(pool.metadata.name, false),
       }),
       demotion: fieldsOf(pool['spec'])['default'] === true ? endDefault(pool) : undefined,
@@ -116,7 +120,7 @@ function endDefault({ metadata, spec }: KubeObject): ChartApply {
   const chartAnnotations = Object.entries(fieldsOf(metadata['annotations'])).filter(
     ([key]) => key.startsWith('meta.helm.sh/') || key in marks,
   );
-  const annotations = { ...Object.fromEntries(chartAnnotations), [checksum]: '' };
+  const annotations = { ...Object.fromEntries(chartAnnotations), [checksumAnnotation]: '' };
   const object = {
     apiVersion,
     kind: 'AddressPool',
@@ -126,6 +130,7 @@ function endDefault({ metadata, spec }: KubeObject): ChartApply {
   return { object, fieldManager: helmManager };
 }
 
+/** Returns an apply under `handoverManager`. Without annotations, it gives up those that this manager has set. */
 function asUser({ metadata: { name } }: KubeObject, annotations?: object): ChartApply {
   const object = { apiVersion, kind: 'AddressPool', metadata: { name, annotations } };
   return { object, fieldManager: handoverManager };
@@ -136,15 +141,15 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
   const { name, uid, resourceVersion } = stored.metadata;
   const applies: ChartApply[] = [];
   if (
-    annotationOf(stored, checksum) !== annotationOf(object, checksum) ||
-    hasLostAnnotation(stored, checksum)
+    annotationOf(stored, checksumAnnotation) !== annotationOf(object, checksumAnnotation) ||
+    hasLostAnnotation(stored, checksumAnnotation)
   ) {
     const managedFields = uniteHelmFields(stored);
     const preparation = managedFields && { metadata: { resourceVersion, managedFields } };
     applies.push({ object, fieldManager: helmManager, preparation });
   }
-  if (!isMarked(stored) || annotationOf(stored, markedUid) !== uid) {
-    const annotations = { ...marks, [markedUid]: uid };
+  if (!isMarked(stored) || annotationOf(stored, uidAnnotation) !== uid) {
+    const annotations = { ...marks, [uidAnnotation]: uid };
     const marked = { ...object, metadata: { name, annotations }, spec: undefined };
     applies.push({ object: marked, fieldManager: markManager });
   }
@@ -160,7 +165,8 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
  */
 function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
   return (
-    (annotationOf(object, fromValues) === 'true' || fromHook.includes(String(object.metadata.uid))) &&
+    (annotationOf(object, fromValuesAnnotation) === 'true' ||
+      fromHook.includes(String(object.metadata.uid))) &&
     (isMarked(object) || managedFieldsOf(object).some(isOfHelm)) &&
     !isCopy(object)
   );
@@ -172,7 +178,7 @@ function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
  * tools decide then.
  */
 function isCopy(object: KubeObject): boolean {
-  const uid = annotationOf(object, markedUid);
+  const uid = annotationOf(object, uidAnnotation);
   return uid === undefined ? isRestored(object.metadata) : uid !== object.metadata.uid;
 }
 
@@ -191,7 +197,8 @@ function isOfOtherRelease(object: KubeObject, { release }: ChartObjects): boolea
  */
 function isKeptByUser(object: KubeObject): boolean {
   return managedFieldsOf(object).some(
-    (entry) => !isOfHelm(entry) && entry['manager'] !== markManager && ownsAnnotation(entry, resourcePolicy),
+    (entry) =>
+      !isOfHelm(entry) && entry['manager'] !== markManager && ownsAnnotation(entry, resourcePolicyAnnotation),
   );
 }
 

@@ -32,7 +32,7 @@ export interface FollowChartOptions {
   readonly configMap: string;
 }
 
-export interface ChartFollower {
+export interface ChartReconciler {
   /** Why the values have never been applied. It keeps the pod from being ready, so that `helm install --wait` fails. */
   readonly problem: string | undefined;
   stop(): Promise<void>;
@@ -43,7 +43,7 @@ export interface ChartFollower {
  * Returns after the first attempt, so that the first statuses of an installation do not report a missing pool. That is
  * before the election, so every replica does this work, and all write the same.
  */
-export async function followChart(options: FollowChartOptions): Promise<ChartFollower> {
+export async function followChart(options: FollowChartOptions): Promise<ChartReconciler> {
   const { connection, logger, configMap } = options;
   const { clock, timers, random } = connection;
   const firstAttempt = Promise.withResolvers<void>();
@@ -61,6 +61,7 @@ export async function followChart(options: FollowChartOptions): Promise<ChartFol
       // Deletions do not count for readiness. An admission policy may forbid deleting an old object, and that must not
       // fail every later rollout.
       hasApplied = true;
+      // A handover keeps a pool that has left the values while its addresses are in use, and makes it the user's.
       const steps = [
         ...handovers.map((handover) => () => handOver(options, handover)),
         ...deletions.map((object) => () => remove(options, object)),
@@ -147,7 +148,7 @@ function typeOf({ kind }: KubeObject): ResourceType {
   return kind === bgpPeerType.kind ? bgpPeerType : addressPoolType;
 }
 
-/** A kind whose CRD is missing has no objects. */
+/** Lists the objects of a kind. A kind whose CRD is missing has none. */
 async function list(
   client: KubeClient,
   type: ResourceType,

@@ -4,14 +4,20 @@ import type { KubeObject } from '#kube';
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** The controller applies under this name too. Under any other, Helm's next change of a field would be a conflict. */
+/**
+ * Helm's field manager. The controller applies under this name too, because under any other, Helm's next change of a
+ * field would be a conflict.
+ */
 export const helmManager = 'helm';
 
 export function managedFieldsOf({ metadata }: KubeObject): readonly Fields[] {
   return listOf(metadata['managedFields']).map(fieldsOf);
 }
 
-/** Flux and Terraform run Helm as helm-controller and terraform-provider-helm. */
+/**
+ * Whether a `managedFields` entry is Helm's. Flux and Terraform run Helm as helm-controller and
+ * terraform-provider-helm.
+ */
 export function isOfHelm({ manager }: Fields): boolean {
   return String(manager).includes(helmManager);
 }

@@ -75,15 +75,15 @@ export function absentConditions(
   stored: readonly Condition[],
   { reason, message }: { readonly reason: Reason; readonly message: string },
 ): readonly UndatedCondition[] {
-  const isKnown = reason !== 'NodeNotReady' && reason !== 'Silent';
-  // Conditions that exist only at times (Warnings, Reconciling, Stalled) are dropped, because a director of 0.3.0
-  // cannot remove a condition in which the controller owns a field.
+  const isCertainlyDown = reason !== 'NodeNotReady' && reason !== 'Silent';
+  // The conditions Warnings, Reconciling and Stalled (`isProgressCondition`), which exist only at times, are dropped,
+  // because a director of 0.3.0 cannot remove a condition in which the controller owns a field.
   const others = stored.filter(
     (condition) =>
       condition.type !== 'Ready' && condition.type !== 'Warnings' && !isProgressCondition(condition),
   );
   return [
-    { type: 'Ready', status: isKnown ? 'False' : 'Unknown', reason, message },
+    { type: 'Ready', status: isCertainlyDown ? 'False' : 'Unknown', reason, message },
     ...others.map((condition) => ({
       type: condition.type,
       status: 'Unknown' as const,

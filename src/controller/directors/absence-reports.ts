@@ -24,7 +24,10 @@ export interface AbsenceReportsOptions {
   readonly logger: Logger;
 }
 
-/** Reports an absent director in its Director object, in an event and in the log, since it cannot do so itself. */
+/**
+ * Reports an absent director (one that should run but does not work) in its Director object, in an event and in the
+ * log, since it cannot do so itself.
+ */
 export class AbsenceReports {
   readonly #options: AbsenceReportsOptions;
   #absent: readonly AbsentDirector[] = [];

@@ -23,6 +23,7 @@ export function isUninstalling(absent: readonly AbsentDirector[]): boolean {
   return absent.some(({ reason }) => reason === 'Withdrawn');
 }
 
+/** `changedVersion` is the resource version of the last change in a store. */
 export interface DirectorStores extends Readonly<
   Record<ProgrammedKind, Pick<ReadableStore<unknown>, 'changedVersion'>>
 > {
@@ -37,10 +38,16 @@ export interface DirectorStores extends Readonly<
 
 /** The grace period before a director counts as absent. An upgrade replaces one within seconds. */
 const gracePeriodMs = 30_000;
-/** The grace period for a silent director, which retries a failed write within 30 seconds. */
-const silenceMs = 45_000;
-/** The grace period for a joining node, which must first set up its network and pull images. */
-const joiningMs = harmlessReasons.NoReport.seconds * 1000;
+/**
+ * The grace period for a silent director, which no longer reports the newest objects. It is longer, because a director
+ * retries a failed status write within 30 seconds.
+ */
+const silentGraceMs = 45_000;
+/**
+ * The grace period for a joining node, which must first set up its network and pull images. It equals the time for
+ * which a director's missing first report (`NoReport`) counts as harmless.
+ */
+const joiningGraceMs = harmlessReasons.NoReport.seconds * 1000;
 /** A crash-looping director runs briefly, so it counts as recovered only after running this long. */
 const recoveredMs = 20_000;
 
@@ -145,13 +152,14 @@ export class AbsentDirectors {
     const isRefutable =
       detected.kind === 'Silent' ? reportsFault(entry) : ['NodeNotReady', 'NoPod'].includes(detected.kind);
     const refuted = hasOverwrittenMark && isRefutable ? detected.kind : undefined;
-    // A director's response refutes only the problem that was reported. It may still fall silent, or lose its node.
+    // A director's write refutes only the fault that was marked. It may still fall silent, or lose its node.
     const found: AbsenceCause =
       refuted !== undefined && this.#isBehind(entry) ? { kind: 'Silent' } : detected;
     const wasRefuted = before !== undefined && before.refuted === before.fault.kind;
     const last = wasRefuted && before.fault.kind !== found.kind ? undefined : before;
     const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
-    // A director that has never run has no object to mark, so only the services show what the previous leader found.
+    // A director that has never run has no object to mark, so only the statuses of the VirtualServices show that the
+    // previous leader has found it absent.
     const isOverdue =
       isMarked || (entry === undefined && !this.#hasChecked && this.#stores.isAbsenceReported());
     return {
@@ -180,9 +188,10 @@ export class AbsentDirectors {
 
   /** Whether objects have changed since the last report of the director. */
   #isBehind(entry: StoreEntry<DirectorResource> | undefined): boolean {
-    const through = entry && statusOfDirector(entry.object).programmedThrough;
+    // `programmedThrough` has, for each kind, the resource version that the director has applied.
+    const programmedVersions = entry && statusOfDirector(entry.object).programmedThrough;
     return kinds.some((kind) => {
-      const reached = through?.[kind];
+      const reached = programmedVersions?.[kind];
       return reached === undefined || compareVersions(reached, this.#stores[kind].changedVersion) < 0;
     });
   }
@@ -197,11 +206,12 @@ interface Observation {
 /** @param hasReported whether the node had a director before */
 function gracePeriodFor({ kind, detail }: AbsenceCause, hasReported: boolean): number {
   if (kind === 'Withdrawn') return 0;
-  // A detail always indicates an error, so a node with one is not merely joining.
-  if (!hasReported && detail === undefined) return joiningMs;
-  return kind === 'Silent' ? silenceMs : gracePeriodMs;
+  // A `detail` is the kubelet's description of an error, so a node with one is not merely joining.
+  if (!hasReported && detail === undefined) return joiningGraceMs;
+  return kind === 'Silent' ? silentGraceMs : gracePeriodMs;
 }
 
+/** Whether the director's own conditions name a fault that keeps it from working. */
 function reportsFault(entry: StoreEntry<DirectorResource> | undefined): boolean {
   return entry !== undefined && findBlocker(statusOfDirector(entry.object).conditions) !== undefined;
 }

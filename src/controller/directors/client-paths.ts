@@ -22,6 +22,7 @@ export interface ClientPaths {
   readonly isForbidden?: boolean;
 }
 
+/** The result if nothing is known: every director may get clients. */
 export const unknownPaths: ClientPaths = { standbys: new Set(), isHeld: false, isOrphaned: false };
 
 /**
@@ -51,20 +52,23 @@ export function findClientPaths(
   };
 }
 
+/** `Standby`: another director has the VIP. `Excluded`: this director may not take it. */
 function getsNoClients(role: AddressRole | undefined): boolean {
   return role === 'Standby' || role === 'Excluded';
 }
 
 function roleOf(
-  { owner, roles, unannouncedPools = [] }: LiveDirector,
+  { vrrpMasterStatus, roles, unannouncedPools = [] }: LiveDirector,
   address: VirtualServiceStatusAddress,
   routedPools: ReadonlySet<string>,
 ): AddressRole {
   if (findUnannouncedVip(unannouncedPools, [address]) !== undefined) return 'Standby';
-  // A status lists a limited number of roles. If the list is full, this VIP may be missing from it, so the director is
-  // assumed to get its clients like any other.
+  // A Director's status lists the role only for VIPs where it differs from the default, and only for a limited number.
+  // If the list is full, this VIP may be missing from it, so the director is assumed to get its clients, as for a
+  // routed VIP.
   const isTruncated = (roles?.size ?? 0) >= maxAddressRoles;
   return (
-    roles?.get(address.ip) ?? defaultAddressRole(owner, isTruncated || routedPools.has(address.pool ?? ''))
+    roles?.get(address.ip) ??
+    defaultAddressRole(vrrpMasterStatus, isTruncated || routedPools.has(address.pool ?? ''))
   );
 }

@@ -14,9 +14,9 @@ export interface DirectorGarbageOptions {
 }
 
 /** The time between the two responses that confirm that a node does not exist. */
-const confirmMs = 5000;
-/** The retry delay when the store has no nodes, which probably means an incomplete list. */
-const emptyMs = 30_000;
+const confirmationDelayMs = 5000;
+/** The retry delay when the store has no nodes or lacks one that exists, which probably means an incomplete list. */
+const incompleteStoreRetryMs = 30_000;
 
 /**
  * Deletes the Directors of deleted nodes, since a director terminates with its node. If the store lacks a node, the API
@@ -43,15 +43,16 @@ export class DirectorGarbageCollector {
       this.#missingSinceMs.delete(name);
       return { kind: 'done' };
     }
-    if (nodes.size === 0) return { kind: 'again', afterMs: emptyMs };
+    if (nodes.size === 0) return { kind: 'again', afterMs: incompleteStoreRetryMs };
     if (await this.#exists(nodeOf(entry.object))) {
       this.#missingSinceMs.delete(name);
-      return { kind: 'again', afterMs: emptyMs };
+      return { kind: 'again', afterMs: incompleteStoreRetryMs };
     }
     const nowMs = clock.monotonicMs();
     const sinceMs = this.#missingSinceMs.get(name) ?? nowMs;
     this.#missingSinceMs.set(name, sinceMs);
-    if (nowMs - sinceMs < confirmMs) return { kind: 'again', afterMs: sinceMs + confirmMs - nowMs };
+    if (nowMs - sinceMs < confirmationDelayMs)
+      return { kind: 'again', afterMs: sinceMs + confirmationDelayMs - nowMs };
     await client.deleteIfExists(directorType, { name }, entry.uid);
     this.#missingSinceMs.delete(name);
     onDeleted(name);

@@ -24,9 +24,9 @@ const requirementPattern = /^(?:!([\w./-]+)|([\w./-]+)(?:(==?|!=)([\w.-]*))?)$/;
 export function parseNodeSelector(text: string): NodeSelector | undefined {
   const requirements: Requirement[] = [];
   for (const part of text.split(',')) {
-    const [, absent, key = absent, operator, value] = requirementPattern.exec(part.trim()) ?? [];
+    const [, negatedKey, key = negatedKey, operator, value] = requirementPattern.exec(part.trim()) ?? [];
     if (key === undefined || key === directorLabel || key === selectedLabel) return undefined;
-    requirements.push({ key, value, isNegated: absent !== undefined || operator === '!=' });
+    requirements.push({ key, value, isNegated: negatedKey !== undefined || operator === '!=' });
   }
   return requirements;
 }

@@ -2,7 +2,10 @@ import type { UndatedCondition, DirectorUnservedService } from '#api';
 import type { ObjectKey } from '#base';
 import { describeDirectors, type LiveDirector } from './live-directors.ts';
 
-/** The worst report of clients that arrive at a VirtualService and are not served. */
+/**
+ * The worst report of clients that arrive at a VirtualService and are not served. `outage` says that no real server
+ * serves one of its ports.
+ */
 export interface UnservedClients extends Omit<DirectorUnservedService, 'object'> {
   /** The directors that report the same reason, by name. */
   readonly directors: readonly string[];

@@ -2,7 +2,7 @@ import type { DirectorFailingService } from '#api';
 import type { ObjectKey, Problem } from '#base';
 import {
   describeDirectors,
-  nameOf,
+  keyOfObjectRef,
   reportedProblems,
   worseServiceState,
   type FailedCheck,
@@ -33,7 +33,7 @@ export interface RealServerHealth {
   readonly checks: readonly (FailedCheck & { readonly director: string })[];
 }
 
-/** The health reports of all serving directors, by RealServer. */
+/** The health reports of all serving directors (the fleet), by RealServer. */
 export class FleetHealth {
   /** The number of directors that serve, are not in maintenance and have reported. */
   readonly directors: number;
@@ -42,6 +42,7 @@ export class FleetHealth {
   readonly #realServers = new Map<ObjectKey, RealServerHealth>();
 
   constructor(directors: readonly LiveDirector[]) {
+    // `isServing`: the node is still a director node. `programmedThrough` is set by the director's first report.
     const serving = directors.filter(
       ({ isServing, isInMaintenance, programmedThrough }) =>
         isServing && !isInMaintenance && programmedThrough !== undefined,
@@ -49,18 +50,18 @@ export class FleetHealth {
     this.directors = serving.length;
     for (const object of new Set(serving.flatMap(({ problems }) => [...(problems?.keys() ?? [])])))
       if (object.startsWith('RealServer '))
-        this.problems.set(nameOf(object), reportedProblems(serving, object));
+        this.problems.set(keyOfObjectRef(object), reportedProblems(serving, object));
     for (const { name, failingAddressCounts, failedChecks } of serving) {
       const checks = Map.groupBy(
         [...(failedChecks?.values() ?? [])].flat().map((check) => ({ ...check, director: name })),
         ({ owner }) => owner,
       );
       for (const [key, failing] of failingAddressCounts) {
-        const known = this.#realServers.get(key);
+        const merged = this.#realServers.get(key);
         this.#realServers.set(key, {
-          failing: Math.max(failing, known?.failing ?? 0),
-          failingOn: [...(known?.failingOn ?? []), name],
-          checks: [...(known?.checks ?? []), ...(checks.get(key) ?? [])],
+          failing: Math.max(failing, merged?.failing ?? 0),
+          failingOn: [...(merged?.failingOn ?? []), name],
+          checks: [...(merged?.checks ?? []), ...(checks.get(key) ?? [])],
         });
       }
     }

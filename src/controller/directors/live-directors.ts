@@ -12,7 +12,10 @@ import {
 import { compareText, memoize, type Problem, type Reason } from '#base';
 import { isDirectorNode, type NodeRecord } from '#cluster';
 
-/** Ordered from least to most severe for clients. An unknown reason from a newer director ranks lowest. */
+/**
+ * The reasons that a director gives for a service with failing servers, from least to most severe for clients. An
+ * unknown reason from a newer director ranks lowest.
+ */
 const severities = ['Degraded', 'HealthIgnored', 'QuorumLost', 'SorryServer', 'NoneUp'];
 
 function severityOf({ reason }: DirectorFailingService): number {
@@ -78,17 +81,23 @@ export interface LiveDirector {
   readonly refused: ReadonlyMap<string, DirectorRejection>;
   /** All its errors and warnings about each object, by `formatObjectRef`. @default none */
   readonly problems?: ReadonlyMap<string, readonly Problem[]> | undefined;
-  /** The status of its condition Owner, if it shares VIPs by VRRP. */
-  readonly owner?: Condition['status'] | undefined;
-  /** Its role for each VIP for which that differs from the default role (`defaultAddressRole`). @default none */
+  /**
+   * The status of its condition `Owner`, which says whether it is the VRRP master. Undefined if it shares no VIPs by
+   * VRRP.
+   */
+  readonly vrrpMasterStatus?: Condition['status'] | undefined;
+  /**
+   * Its role (such as master or standby) for each VIP for which that differs from the default role
+   * (`defaultAddressRole`). @default none
+   */
   readonly roles?: ReadonlyMap<string, AddressRole> | undefined;
-  /** What affects all its services. @default none */
+  /** The faults that affect all its services. @default none */
   readonly faults?: readonly DirectorFault[] | undefined;
 }
 
 /**
  * `Stuck`: the director cannot apply changes, so its programmed versions do not advance. `NoElection`: it cannot take
- * part in the VRRP election.
+ * part in the VRRP election. `ConntrackFull`: its conntrack table is full.
  */
 export type DirectorFault = 'Stuck' | 'NoElection' | 'ConntrackFull';
 
@@ -112,7 +121,7 @@ export function liveDirectors(directors: Iterable<DirectorResource>, nodes: Node
  * example if only its kubelet has died. It is left out only if its director has never reported, since it then never
  * joined.
  */
-export function possibleHolders(
+export function listPossibleVipHolders(
   directors: Iterable<DirectorResource>,
   nodes: Nodes,
 ): readonly LiveDirector[] {
@@ -128,9 +137,9 @@ function listDirectors(
   return [...directors]
     .flatMap((director) => {
       const node = nodes.get(nodeOf(director));
-      const { isRetired, ...read } = readDirector(director);
+      const { isRetired, ...parsed } = readDirector(director);
       const isServing = node !== undefined && isDirectorNode(node);
-      return isRetired ? [] : [{ ...read, isServing, isNodeReady: node?.isReady === true }];
+      return isRetired ? [] : [{ ...parsed, isServing, isNodeReady: node?.isReady === true }];
     })
     .toSorted((a, b) => compareText(a.name, b.name));
 }
@@ -145,10 +154,11 @@ export const statusOfDirector = memoize((director: DirectorResource): DirectorSt
   readDirectorStatus(director),
 );
 
-type ReadDirector = Omit<LiveDirector, 'isServing'> & { readonly isRetired: boolean };
+/** What a Director object alone says. `isRetired`: the director has been withdrawn from its node. */
+type ParsedDirector = Omit<LiveDirector, 'isServing'> & { readonly isRetired: boolean };
 
 /** Converts the status of a Director. It is memoised, so that unchanged reports keep their identity. */
-const readDirector = memoize((director: DirectorResource): ReadDirector => {
+const readDirector = memoize((director: DirectorResource): ParsedDirector => {
   const {
     programmedThrough,
     releasing,
@@ -178,12 +188,12 @@ const readDirector = memoize((director: DirectorResource): ReadDirector => {
     ...readHealth(health),
     ...(health.failing.length > 0 && { failedChecks: readFailedChecks(health) }),
     ...(unservedServices.length > 0 && {
-      unservedServices: new Map(unservedServices.map((service) => [nameOf(service.object), service])),
+      unservedServices: new Map(unservedServices.map((service) => [keyOfObjectRef(service.object), service])),
     }),
     ...(bgp && { unannouncedPools: bgp.unannouncedPools }),
     refused: new Map(refused.toReversed().map((rejection) => [rejection.object, rejection])),
     problems: Map.groupBy([...refused, ...warnings], ({ object }) => object),
-    owner: conditions.find(({ type }) => type === 'Owner')?.status,
+    vrrpMasterStatus: conditions.find(({ type }) => type === 'Owner')?.status,
     roles: new Map(addressRoles.map(({ ip, role }) => [ip, role])),
     faults: conditions.flatMap(readFault),
   };
@@ -218,12 +228,14 @@ function readHealth({
 > {
   const services = new Map<string, DirectorFailingService>();
   for (const service of failingServices) {
-    const key = nameOf(service.object);
+    const key = keyOfObjectRef(service.object);
     services.set(key, worseServiceState(services.get(key), service));
   }
   return {
     degradedServices: services,
-    failingAddressCounts: new Map(failingRealServers.map(({ object, failing }) => [nameOf(object), failing])),
+    failingAddressCounts: new Map(
+      failingRealServers.map(({ object, failing }) => [keyOfObjectRef(object), failing]),
+    ),
   };
 }
 
@@ -238,19 +250,19 @@ function readFailedChecks({
   const checks = new Map<string, readonly FailedCheck[]>();
   for (const { object, service, reason } of failingServices) {
     const failed = (byService.get(service) ?? []).map((failure) => ({
-      owner: nameOf(failure.object),
+      owner: keyOfObjectRef(failure.object),
       server: failure.realServer,
       reason: failure.reason,
       cause: failure.reason === 'NotAskedYet' ? 'no probe has completed yet' : failure.cause,
       isIgnored: reason === 'HealthIgnored',
     }));
-    checks.set(nameOf(object), [...(checks.get(nameOf(object)) ?? []), ...failed]);
+    checks.set(keyOfObjectRef(object), [...(checks.get(keyOfObjectRef(object)) ?? []), ...failed]);
   }
   return checks;
 }
 
 /** `namespace/name` of a reference that begins with the kind. */
-export function nameOf(object: string): string {
+export function keyOfObjectRef(object: string): string {
   return object.slice(object.indexOf(' ') + 1);
 }
 

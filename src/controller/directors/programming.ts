@@ -22,6 +22,7 @@ export interface Programming {
 
 export type ProgrammingState =
   | { readonly kind: 'programmed' }
+  /** @property nodes the only nodes that could serve it, if it has the address of a node */
   | { readonly kind: 'noDirectors'; readonly nodes?: readonly string[] }
   /** A node that may get its clients has no working director. */
   | { readonly kind: 'absent'; readonly directors: readonly AbsentDirector[] }
@@ -29,6 +30,7 @@ export type ProgrammingState =
   | { readonly kind: 'inMaintenance'; readonly directors: readonly string[] }
   /** @property directors that do not have it yet, by name */
   | { readonly kind: 'pending'; readonly directors: readonly string[] }
+  /** A director has rejected it, or no director can announce its VIP. */
   | {
       readonly kind: 'refused';
       readonly director: string;
@@ -42,7 +44,7 @@ export type NeededVersions = Readonly<Partial<Record<ProgrammedKind, string>>>;
 export interface ProgrammingQuery {
   /** `formatObjectRef` of the VirtualService. */
   readonly object: string;
-  /** Undefined until the assignment is written. */
+  /** Undefined until the addresses and ports of the service are written to its status. */
   readonly needed: NeededVersions | undefined;
   /**
    * Whether all directors have programmed this version before. A new director that has not reported yet is then
@@ -51,22 +53,23 @@ export interface ProgrammingQuery {
   readonly wasProgrammed: boolean;
   /** @default none */
   readonly addresses?: readonly VirtualServiceStatusAddress[] | undefined;
-  /** @default false */
+  /** Whether the service balances whole networks instead of a VIP. @default false */
   readonly hasNetworks?: boolean;
-  /** @default every director may get its clients */
+  /** Which directors get its clients, and which only stand by. @default every director may get its clients */
   readonly paths?: ClientPaths;
 }
 
 /**
- * Computes which directors have programmed each VirtualService. In the usual case, where all directors are up to date,
- * this takes one comparison.
+ * A set of directors that should serve the same VirtualServices. It computes which of them have programmed each
+ * service. In the usual case, where all directors are up to date, this takes one comparison.
  */
 export class DirectorFleet {
   readonly #absent: readonly AbsentDirector[];
   readonly #directors: readonly LiveDirector[];
   readonly #reported: readonly LiveDirector[];
   readonly #inMaintenance: readonly string[];
-  readonly #rejecting: ReadonlySet<string>;
+  /** The objects that some director rejects. */
+  readonly #rejectedObjects: ReadonlySet<string>;
   /** The pools that no director announces. One director with a BGP session is enough. */
   readonly #unannounced: NonNullable<LiveDirector['unannouncedPools']>;
   /** The lowest programmed resource version among the directors, by kind. */
@@ -85,7 +88,7 @@ export class DirectorFleet {
     this.#directors = serving.filter(({ isInMaintenance }) => !isInMaintenance);
     this.#inMaintenance = serving.flatMap(({ name, isInMaintenance }) => (isInMaintenance ? [name] : []));
     this.#reported = this.#directors.filter(({ programmedThrough }) => programmedThrough !== undefined);
-    this.#rejecting = new Set(this.#directors.flatMap(({ refused }) => [...refused.keys()]));
+    this.#rejectedObjects = new Set(this.#directors.flatMap(({ refused }) => [...refused.keys()]));
     this.#unannounced = (this.#reported[0]?.unannouncedPools ?? []).filter(({ name, family }) =>
       this.#reported.every(({ unannouncedPools = [] }) =>
         unannouncedPools.some((pool) => pool.name === name && pool.family === family),
@@ -108,6 +111,7 @@ export class DirectorFleet {
     const { paths = unknownPaths, addresses = [] } = query;
     const progress = { ...this.#progressOfServing(query), inMaintenance: this.#inMaintenance };
     const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findElectionFailure(paths);
+    // `isForbidden`: no working director may take one of the VIPs.
     const needsUnavailableDirector = this.#reported.length === 0 || paths.isForbidden === true;
     const isDrained = needsUnavailableDirector && this.#reported.length > 0 && this.#inMaintenance.length > 0;
     const servingState = isDrained ? this.#stateWithoutDirectors() : progress.verdict;
@@ -117,8 +121,8 @@ export class DirectorFleet {
         : { kind: 'refused', director: this.#reported[0]?.name ?? '', ...unreachable };
     const absent = this.#absent;
     if (absent.length === 0) return { ...progress, verdict: state };
-    const areNeeded = needsUnavailableDirector && state.kind !== 'inMaintenance';
-    const blocking = absent.filter((director) => areNeeded || mayGetClients(director, paths));
+    const areAbsentNeeded = needsUnavailableDirector && state.kind !== 'inMaintenance';
+    const blocking = absent.filter((director) => areAbsentNeeded || mayGetClients(director, paths));
     return {
       ...progress,
       absent,
@@ -128,6 +132,7 @@ export class DirectorFleet {
     };
   }
 
+  /** Reports a VIP that is on no working director (`isOrphaned`) because none takes part in the VRRP election. */
   #findElectionFailure({ isOrphaned }: ClientPaths): Problem | undefined {
     const isBroken = ({ faults }: LiveDirector): boolean => faults?.includes('NoElection') === true;
     if (!isOrphaned || this.#reported.length === 0 || !this.#reported.every(isBroken)) return undefined;
@@ -152,6 +157,7 @@ export class DirectorFleet {
         : { directors: 0, programmed: 0, verdict: pending(this.#directors) };
     }
     if (needed === undefined) return { directors: counted.length, programmed: 0, verdict: pending(counted) };
+    // A director of an old release (`ignoresNetworks`) skips such a service, whatever versions it reports.
     if (hasNetworks === true)
       return checkEachDirector(
         counted.map((director) =>
@@ -161,7 +167,7 @@ export class DirectorFleet {
         needed,
         paths,
       );
-    if (counted === this.#reported && !this.#rejecting.has(object) && this.#isReachedByAll(needed))
+    if (counted === this.#reported && !this.#rejectedObjects.has(object) && this.#isReachedByAll(needed))
       return { directors: counted.length, programmed: counted.length, verdict: programmed };
     return checkEachDirector(counted, object, needed, paths);
   }
@@ -198,7 +204,8 @@ export function fleetOfNodes(
 
 /**
  * Whether an absent director may still get clients. That matters because its kernel goes stale, and keeps forwarding
- * whatever reaches it.
+ * whatever reaches it. It gets none if working directors hold all the VIPs (`isHeld`), if it is drained or has never
+ * run (`isUnused`), or if its node is down. During an uninstall (`Withdrawn`), it always counts.
  */
 function mayGetClients({ reason, isUnused }: AbsentDirector, { isHeld }: ClientPaths): boolean {
   return reason === 'Withdrawn' || !(isHeld || isUnused === true || reason === 'NodeNotReady');
@@ -225,8 +232,9 @@ function checkEachDirector(
   needed: NeededVersions,
   { standbys }: ClientPaths,
 ): ProgrammingProgress {
-  // A rejection with `NoLink` does not block, because another director takes over by VRRP or BGP. The rejection of a
-  // standby blocks only with `AddressNotHeld`, because only a backup can see that no master holds a VIP.
+  // A rejection with `NoLink` (the director's network interface is down) does not block, because another director takes
+  // over by VRRP or BGP. The rejection of a standby blocks only with `AddressNotHeld`, because only a backup can see
+  // that no master holds a VIP.
   const isBlocking = ({ name, refused }: LiveDirector): boolean => {
     const { reason = noLink } = refused.get(object) ?? {};
     return standbys.has(name) ? reason === 'AddressNotHeld' : reason !== noLink;

@@ -23,10 +23,10 @@ export interface ServiceReports {
 }
 
 /**
- * Combines the directors' reports about one VirtualService.
+ * Combines the directors' reports about one VirtualService. Standbys are the directors that get none of its clients.
  * @param directors the directors that work and are not in maintenance
  */
-export function sumUpReports(
+export function combineServiceReports(
   directors: readonly LiveDirector[],
   key: ObjectKey,
   { standbys }: ClientPaths,
@@ -68,6 +68,7 @@ export function sumUpReports(
   };
 }
 
+/** Whether a port of the service fails on this director, by its health checks or by what clients experience. */
 function hasFailedPort({ degradedServices, unservedServices }: LiveDirector, key: ObjectKey): boolean {
   const { reason = 'Degraded' } = degradedServices.get(key) ?? {};
   return lookUpReason(reason).severity === 'error' || unservedServices?.get(key)?.outage === true;

@@ -73,9 +73,13 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
   };
   while (!signal.aborted) {
     try {
-      const now = await findDaemonSet(options);
-      if (now === undefined) return true;
-      const { isDone, line } = progressOf(now, await listPods(options, now), Number(generation));
+      const current = await findDaemonSet(options);
+      if (current === undefined) return true;
+      const { isDone, line } = cleanupProgressOf(
+        current,
+        await listPods(options, current),
+        Number(generation),
+      );
       reportNew(line);
       if (isDone) {
         await awaitStatuses(options);
@@ -95,7 +99,7 @@ export async function withdrawDirectors(options: WithdrawOptions): Promise<boole
  * How long to wait for the controller to update the statuses. It needs only a second even for many objects, and the
  * uninstall deletes it next. The wait is limited, because the controller may not be running at all.
  */
-const statusesMs = 30_000;
+const statusTimeoutMs = 30_000;
 
 /**
  * Waits until no status is `Ready` and none of our Services has an address. The controller writes this once the
@@ -106,7 +110,7 @@ async function awaitStatuses({
   report,
   signal,
 }: WithdrawOptions): Promise<void> {
-  const endMs = clock.monotonicMs() + statusesMs;
+  const endMs = clock.monotonicMs() + statusTimeoutMs;
   const types = [virtualServiceType, realServerType, addressPoolType, directorType];
   try {
     while (!signal.aborted) {
@@ -206,7 +210,7 @@ export function withdrawalPatch(daemonSet: KubeObject): Fields {
 }
 
 /** The progress of the DaemonSet with its newest template. Pure. */
-export function progressOf(
+export function cleanupProgressOf(
   daemonSet: KubeObject,
   pods: readonly KubeObject[],
   generation: number,

@@ -9,8 +9,9 @@ export interface FoundPorts {
 }
 
 /**
- * Looks up `containerPorts` in one pod. Slices get only the numbers, so directors need not know the field.
- * @param virtualPorts undefined if they are not known yet
+ * Looks up the `containerPorts` of a RealServer, which are port names, in one pod. Slices get only the numbers, so
+ * directors need not know the field.
+ * @param virtualPorts the ports of the VirtualService, or undefined if they are not known yet
  */
 export function findContainerPorts(
   wanted: NonNullable<RealServerSpec['containerPorts']>,
@@ -21,14 +22,14 @@ export function findContainerPorts(
   const missing: string[] = [];
   for (const { name, virtualPort } of wanted) {
     const isOnlyPair = virtualPort === undefined && wanted.length === 1 && virtualPorts.length <= 1;
-    const served = isOnlyPair ? virtualPorts[0]?.name : (virtualPort ?? name);
+    const virtualPortName = isOnlyPair ? virtualPorts[0]?.name : (virtualPort ?? name);
     // `plan` reports a virtual port that does not exist.
-    const protocol = virtualPorts.find((port) => port.name === served)?.protocol;
+    const protocol = virtualPorts.find((port) => port.name === virtualPortName)?.protocol;
     const found = pod.namedPorts?.find(
       (port) => port.name === name && port.protocol === (protocol ?? port.protocol),
     );
     if (found === undefined) missing.push(protocol === undefined ? name : `${name}/${protocol}`);
-    else ports.push({ ...(served !== undefined && { name: served }), port: found.port });
+    else ports.push({ ...(virtualPortName !== undefined && { name: virtualPortName }), port: found.port });
   }
   return { ports, missingPortsText: describeMissingPorts(missing, pod) };
 }

@@ -9,8 +9,9 @@ import {
 import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
 
 /**
- * Wraps a policy so that some rejections apply only to new endpoints. If a rejection has this flag, an endpoint that is
- * already in a slice stays there, and each director decides whether to keep serving it.
+ * Wraps the policy for which addresses may be real servers, so that some rejections apply only to new endpoints. If a
+ * rejection has `exemptsServed`, an endpoint that is already in a slice stays there, and each director decides whether
+ * to keep serving it.
  */
 export function exemptServedEndpoints(
   policy: ServerPolicy,
@@ -37,7 +38,11 @@ export class EndpointPolicies {
     return this.#newest.policy;
   }
 
-  /** @returns whether endpoints that were already validated must be validated again */
+  /**
+   * Takes the input of a new decision. Of the namespaces' labels, only one thing counts: which namespaces the selectors
+   * of the pools admit (`selectorAdmissions`).
+   * @returns whether endpoints that were already validated must be validated again
+   */
   update({ facts, addressPools, namespaceLabels, lacksAddressPools }: ServerPolicyInput): boolean {
     const before = this.#newest;
     if (

@@ -45,6 +45,7 @@ export function joinSlicePorts(
       ({ name, protocol }) =>
         name === '' && virtualPorts.some((virtualPort) => virtualPort.protocol === protocol),
     ) ?? {};
+  // A RealServer that the controller has generated for a Gateway (`isGatewayServer`) gets no such fallback.
   return port === undefined || isGatewayServer(realServer) ? undefined : [{ port }];
 }
 

@@ -7,12 +7,16 @@ import { effectivePorts } from './virtual-service-needs.ts';
 
 export interface LingerInput {
   readonly realServer: RealServerResource;
+  /** The endpoints that are found now, those that are rejected (`refused`), and why there are none (`absence`). */
   readonly resolution: Resolution;
   readonly lookup: Pick<EndpointLookup, 'virtualService' | 'podsWithAddress'>;
   readonly stored: readonly StoredSlice[];
 }
 
-/** The endpoints of one RealServer that stay in its slices for a moment, because their absence would mislead directors. */
+/**
+ * The endpoints of one RealServer that stay in its slices for a few seconds although they are no longer found, because
+ * their absence would mislead directors.
+ */
 export class LingeringEndpoints {
   readonly #clock: Clock;
   /** Until when each lingering endpoint stays, by address, on the monotonic clock. */
@@ -27,7 +31,10 @@ export class LingeringEndpoints {
     return this.#untilMs.size > 0;
   }
 
-  /** Returns the found endpoints, plus the stored ones that linger. Each lingers for at most `maxEditMs`. */
+  /**
+   * Returns the found endpoints, plus the stored ones that linger. Each lingers for at most `maxEditMs`, the time
+   * within which an edit of several objects should be complete.
+   */
   add(found: readonly SliceEntry[], input: LingerInput): readonly SliceEntry[] {
     const nowMs = this.#clock.monotonicMs();
     const untilMs = new Map<string, number>();
@@ -58,8 +65,8 @@ function listWithUnmatchedPorts(
   // The RealServer of a Gateway's route names its Service port itself, so it is edited in one write and nothing needs
   // to linger.
   if (isGatewayServer(realServer) && spec.serviceRef.port !== undefined) return [];
-  const wanted = effectivePorts(lookup.virtualService, spec)?.length ?? 0;
-  const joined = new Map(found.map((entry) => [entry.address, entry]));
+  const wantedPortCount = effectivePorts(lookup.virtualService, spec)?.length ?? 0;
+  const foundByAddress = new Map(found.map((entry) => [entry.address, entry]));
   const withoutPort = new Set(
     resolution.refused.flatMap(({ address, reason }) => (reason === 'PortNotFound' ? address : [])),
   );
@@ -73,9 +80,11 @@ function listWithUnmatchedPorts(
       },
     }) =>
       endpoints.flatMap((endpoint) => {
-        const now = joined.get(endpoint.address);
-        if (now !== undefined)
-          return now.ports.length < Math.min(ports.length, wanted) ? storedEntry(ports, now.entry) : [];
+        const current = foundByAddress.get(endpoint.address);
+        if (current !== undefined)
+          return current.ports.length < Math.min(ports.length, wantedPortCount)
+            ? storedEntry(ports, current.entry)
+            : [];
         return (lacksPort || withoutPort.has(endpoint.address)) && !hasEnded(endpoint, lookup)
           ? storedEntry(ports, endpoint)
           : [];
@@ -91,7 +100,7 @@ function listWithEndedPod(
   found: readonly SliceEntry[],
   { lookup, stored }: LingerInput,
 ): readonly SliceEntry[] {
-  if (lookup.virtualService === undefined || !drainsFlows(lookup.virtualService.spec)) return [];
+  if (lookup.virtualService === undefined || !drainsUdpFlows(lookup.virtualService.spec)) return [];
   const present = new Set(found.map(({ address }) => address));
   return stored.flatMap(
     ({
@@ -107,6 +116,7 @@ function listWithEndedPod(
   );
 }
 
+/** Whether the pod of an endpoint is gone, or will take no traffic any more. */
 function hasEnded({ address, podUID }: Endpoint, lookup: LingerInput['lookup']): boolean {
   return (
     podUID !== undefined &&
@@ -114,7 +124,7 @@ function hasEnded({ address, podUID }: Endpoint, lookup: LingerInput['lookup']):
   );
 }
 
-function drainsFlows({ ports, drain, portGrouping }: VirtualServiceSpec): boolean {
+function drainsUdpFlows({ ports, drain, portGrouping }: VirtualServiceSpec): boolean {
   return (
     ports.some(({ protocol }) => protocol === 'UDP') && (drain.udpSeconds > 0 || portGrouping === 'Together')
   );

@@ -67,10 +67,11 @@ interface PartialSlice<E extends Packable> {
 export function packSlices<E extends Packable>(input: PackingInput<E>): Packing<E> {
   const { stored, maxEndpoints } = input;
   const groups = groupByPorts(input.endpoints);
-  const portsKeyBySlice = assignGroups(stored, groups);
+  const portsKeyBySlice = choosePortsOfSlices(stored, groups);
   const names = new NameSource(input);
   const slices: PackedSlice<E>[] = [];
   const emptied = stored.filter(({ name }) => !portsKeyBySlice.has(name)).map(({ name }) => name);
+  // An extra merge is one that changes a slice that would otherwise stay the same.
   let extraMergesLeft = 1;
   for (const [portsKey, desired] of groups) {
     const storedOfGroup = stored.filter(({ name }) => portsKeyBySlice.get(name) === portsKey);
@@ -103,7 +104,7 @@ function groupByPorts<E extends Packable>(endpoints: readonly E[]): Map<string, 
  * Chooses the ports of each slice: the present ones if an endpoint still has them, else those that most of its
  * endpoints have now. The latter happens when the ports of a RealServer change, and costs one write per slice.
  */
-function assignGroups<E extends Packable>(
+function choosePortsOfSlices<E extends Packable>(
   stored: readonly StoredMembers[],
   groups: ReadonlyMap<string, ReadonlyMap<string, E>>,
 ): Map<string, string> {
@@ -169,9 +170,9 @@ function fill<E extends Packable>(
   const filled: PartialSlice<E>[] = [];
   let next = 0;
   const take = (partial: PartialSlice<E>): void => {
-    const share = unplaced.slice(next, next + maxEndpoints - partial.members.length);
-    next += share.length;
-    partial.members.push(...share);
+    const batch = unplaced.slice(next, next + maxEndpoints - partial.members.length);
+    next += batch.length;
+    partial.members.push(...batch);
     partial.isTouched = true;
     filled.push(partial);
   };

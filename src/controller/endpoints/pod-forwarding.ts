@@ -13,6 +13,7 @@ export interface ForwardingLookup {
   readonly isAcceptedByNodes: (ip: IpAddress) => boolean;
 }
 
+/** The warning if packets are delivered to nodes, but the nodes do not accept the VIP. */
 const nodesLackVip: Problem = {
   reason: 'PodsLackVIP',
   message:
@@ -32,6 +33,7 @@ export function warnOfPodForwarding(
 ): Problem | undefined {
   const inherited = virtualService?.spec.forwarding;
   const method = spec.forwarding?.method ?? inherited?.method ?? 'NAT';
+  // `isNetworkAdmin`: a container is privileged or has NET_ADMIN, so it can add the VIP.
   if (method === 'NAT' || pod.isHostNetwork || pod.isNetworkAdmin) return undefined;
   if (virtualService !== undefined && inherited?.deliverTo === 'Node') {
     if (spec.serviceRef !== undefined) return undefined;

@@ -52,6 +52,8 @@ export function watchRealServerTriggers(
       const [before, after] =
         change.kind === 'changed' ? [change.before, change.after] : [undefined, ...beforeAndAfterOf(change)];
       if (after === undefined) return;
+      // `annotationWarning` is about an annotation of ours on the node that has no effect. The statuses of the
+      // RealServers report it.
       const isUnchanged =
         hasSameDrainState(before, after) &&
         before?.annotationWarning?.message === after.annotationWarning?.message;
@@ -70,6 +72,7 @@ export function keysOfPod(stores: EndpointStores, pod: PodRecord): ReadonlySet<s
   const { namespace, name, labels, ips } = pod;
   const indexKeys = [
     ...Object.entries(labels).map(([key, value]) => labelIndexValue(namespace, key, value)),
+    // The index has each selector under a label that it requires, or under `anyPodOf` if it requires none.
     anyPodOf(namespace),
   ];
   const keys = new Set<string>();
@@ -100,7 +103,10 @@ function hasSameDrainState(before: NodeRecord | undefined, after: NodeRecord): b
   return isDraining === after.isDraining && isUnschedulable === after.isUnschedulable;
 }
 
-/** Scans all pods without an index, because nodes are rarely drained. */
+/**
+ * Returns the RealServers that have endpoints on a node. It scans all pods without an index, because nodes are rarely
+ * drained.
+ */
 function keysOnNode(stores: EndpointStores, nodeName: string): ReadonlySet<string> {
   const keys = new Set<string>();
   for (const pod of stores.pods.values()) {

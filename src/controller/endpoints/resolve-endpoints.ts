@@ -48,7 +48,7 @@ export interface ResolvedEndpoint {
   readonly pod: { readonly name: string; readonly uid: string } | undefined;
   /** It drains and is still ready, so directors send it new connections while no other endpoint serves (KEP-1669). */
   readonly isLastResort: boolean;
-  /** Whether it is not ready, while nobody drains or deletes it. */
+  /** Whether it drains only because it is not ready, and not because a user drains or deletes it. */
   readonly isOnlyUnready?: boolean;
   /** Why it does not serve. */
   readonly reason: string | undefined;
@@ -64,6 +64,7 @@ export interface RejectedEndpoint {
   readonly nodeName: string | undefined;
 }
 
+/** The result of finding the endpoints of a RealServer. */
 export interface Resolution {
   /** Sorted, with one entry for each address and set of ports. */
   readonly endpoints: readonly ResolvedEndpoint[];
@@ -85,6 +86,7 @@ export interface EndpointLookup extends ForwardingLookup {
   node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable' | 'annotationWarning'> | undefined;
   /** The ports of the RealServer's slices. */
   storedPorts?(): readonly SlicePort[];
+  /** The rules for which addresses may be real servers. */
   readonly policy: ServerPolicy;
   /** Whether the RealServer may use its Service, if that is of another namespace. */
   readonly grant: GrantState;
@@ -120,8 +122,8 @@ export function resolveEndpoints(realServer: RealServerResource, lookup: Endpoin
     keys.set(candidate.ports, portsKey);
     const endpoint: ResolvedEndpoint = { ...candidate, portsKey };
     const key = `${endpoint.address} ${portsKey}`;
-    const known = endpoints.get(key);
-    if (known === undefined || isBetter(endpoint, known)) endpoints.set(key, endpoint);
+    const existing = endpoints.get(key);
+    if (existing === undefined || isBetter(endpoint, existing)) endpoints.set(key, endpoint);
   }
   return {
     endpoints: [...endpoints].toSorted(([a], [b]) => compareText(a, b)).map(([, endpoint]) => endpoint),
@@ -150,7 +152,10 @@ export function formatPortsKey(ports: readonly SlicePort[]): string {
   return ports.map(({ name, port }) => `${name ?? ''}:${port}`).join(',');
 }
 
-/** The virtual ports whose target ports apply: none if the RealServer names its own. */
+/**
+ * Returns the virtual ports with their `targetPort`, which applies by default. There are none if the RealServer names
+ * its own ports.
+ */
 function defaultTargets({ spec }: RealServerResource, lookup: EndpointLookup): readonly TargetedPort[] {
   if (spec.ports.length > 0 || spec.serviceRef?.port !== undefined) return [];
   return withTargetPorts(
@@ -277,7 +282,8 @@ function gatherService(
       target === undefined
         ? joinSlicePorts(realServer, slice, virtualPorts)
         : joinTargetPort(slice, target.port, { ...target, all: service?.ports ?? [] });
-    // Kubernetes leaves out a port if the pod lacks its named targetPort.
+    // Kubernetes leaves out a port if the pod lacks its named targetPort. `followsService` means that Kubernetes
+    // manages the slice from the Service's selector.
     const lacksTargetPort = slice.followsService && slice.ports.length === 0;
     for (const endpoint of listPresent(slice)) {
       gatherEndpoint(realServer, endpoint, {
@@ -295,8 +301,9 @@ function gatherService(
 }
 
 /**
- * A pod that exits leaves the store or loses its address a moment before Kubernetes removes its endpoint, which is no
- * fault. A ready endpoint that somebody else has written may name a pod that never existed, and is reported.
+ * Whether an endpoint belongs to a pod that has exited. Such a pod leaves the store or loses its address a moment
+ * before Kubernetes removes its endpoint, which is no fault. In a slice that Kubernetes does not manage
+ * (`followsService` is false), a ready endpoint may name a pod that never existed, and that is reported.
  */
 function isOfExitedPod(
   { target, address, isReady }: EndpointRecord,
@@ -330,6 +337,8 @@ function gatherEndpoint(
   const reject = (reason: Reason, why: string): void => {
     partial.refused.push({ address, reason, why, podName, nodeName });
   };
+  // Whoever writes an EndpointSlice can name any pod, so the pod is verified. The result is the pod, a rejection, or
+  // undefined for a static address.
   const pod = confirmPod(endpoint, namespace, lookup);
   if (pod !== undefined && 'why' in pod) return reject(pod.reason, pod.why);
   const ports = completePorts(context.ports, targets, pod);

@@ -45,10 +45,10 @@ export function findServicePort(
     (servicePort) => servicePort.port === desired && servicePort.protocol === virtualPort.protocol,
   );
   if (port !== undefined) return { kind: 'found', port, virtualPort };
-  const known =
+  const existingPorts =
     service.ports.map((servicePort) => `${servicePort.port}/${servicePort.protocol}`).join(', ') || 'none';
   return absent(
     'ServicePortNotFound',
-    `Service ${name} has no port ${desired}/${virtualPort.protocol}; it has ${known}.`,
+    `Service ${name} has no port ${desired}/${virtualPort.protocol}; it has ${existingPorts}.`,
   );
 }

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 /** Limits of Kubernetes for the name of an object and the value of a label. */
 const maxNameLength = 253;
 const maxLabelLength = 63;
-/** The suffix only has to distinguish the slices of one RealServer. The packer skips names that are taken. */
+/** The suffix only has to distinguish the slices of one RealServer. `packSlices` skips names that are taken. */
 const suffixLength = 8;
 
 /**

@@ -85,30 +85,30 @@ export class SliceView {
   get(key: ObjectKey): StoredSlice | undefined {
     const entry = this.#store.entry(key);
     const problem = this.#store.malformed.get(key);
-    const seen: StoredSlice | undefined = entry && {
+    const stored: StoredSlice | undefined = entry && {
       resource: entry.object,
       uid: entry.uid,
       resourceVersion: problem?.resourceVersion ?? entry.resourceVersion,
       isUnreadable: problem !== undefined,
     };
     const write = this.#writes.get(key);
-    if (write === undefined) return seen;
-    if (write.kind === 'deleted') return seen?.uid === write.uid ? undefined : seen;
-    return seen === undefined || isOlderVersion(seen.resourceVersion, write.slice.resourceVersion)
+    if (write === undefined) return stored;
+    if (write.kind === 'deleted') return stored?.uid === write.uid ? undefined : stored;
+    return stored === undefined || isOlderVersion(stored.resourceVersion, write.slice.resourceVersion)
       ? write.slice
-      : seen;
+      : stored;
   }
 
   /** Records the response to a write, or to a read that follows one. */
   recordWritten(slice: StoredSlice): void {
     const key = objectKey(slice.resource.metadata);
-    const seen = this.#store.entry(key);
-    if (seen?.uid === slice.uid && !isOlderVersion(seen.resourceVersion, slice.resourceVersion)) {
+    const stored = this.#store.entry(key);
+    if (stored?.uid === slice.uid && !isOlderVersion(stored.resourceVersion, slice.resourceVersion)) {
       return this.#forget(key);
     }
     this.#writes.set(key, { kind: 'written', slice });
     const owner = slice.resource.metadata.controller?.uid;
-    if (owner !== undefined && seen?.uid !== slice.uid) this.#unseen.set(key, owner);
+    if (owner !== undefined && stored?.uid !== slice.uid) this.#unseen.set(key, owner);
   }
 
   recordDeleted(key: ObjectKey, uid: string): void {
@@ -138,12 +138,12 @@ export class SliceView {
       if (isOwnDeletion || (write.kind === 'written' && write.slice.uid === uid)) this.#forget(key);
       return isOwnDeletion;
     }
-    const seen = this.#store.malformed.get(key) ?? this.#store.entry(key);
-    if (seen === undefined || write.kind === 'deleted') return false;
-    if (seen.uid === write.slice.uid) this.#unseen.delete(key);
-    if (isOlderVersion(seen.resourceVersion, write.slice.resourceVersion)) return true;
+    const stored = this.#store.malformed.get(key) ?? this.#store.entry(key);
+    if (stored === undefined || write.kind === 'deleted') return false;
+    if (stored.uid === write.slice.uid) this.#unseen.delete(key);
+    if (isOlderVersion(stored.resourceVersion, write.slice.resourceVersion)) return true;
     this.#forget(key);
-    return seen.uid === write.slice.uid && seen.resourceVersion === write.slice.resourceVersion;
+    return stored.uid === write.slice.uid && stored.resourceVersion === write.slice.resourceVersion;
   }
 
   #forget(key: ObjectKey): void {

@@ -23,7 +23,10 @@ export interface SliceWriterOptions {
 /** The limit on retries after conflicts with other clients. Each retry rereads the slice. */
 const maxConflicts = 5;
 
-/** Writes the slices of RealServers to the API server, and records the results in the view. */
+/**
+ * Writes the slices of RealServers to the API server, and records the results in the `SliceView`, so that the next
+ * reconcile sees them before the watch delivers them.
+ */
 export class SliceWriter {
   readonly #options: SliceWriterOptions;
   readonly #slices: SliceView;

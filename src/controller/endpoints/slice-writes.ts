@@ -29,6 +29,7 @@ export interface StoredSlice {
   readonly isUnreadable: boolean;
 }
 
+/** The RealServer that owns the slices. */
 export interface SliceOwner {
   readonly namespace: string;
   readonly name: string;
@@ -116,6 +117,7 @@ export function sliceEntryOf(
         ? {}
         : { deadline: new Date(deadlineMs).toISOString().replace('.000Z', 'Z') }),
       ...(isLastResort ? { lastResort: true } : {}),
+      // `weight` is the deprecated name of `advisedWeight`.
       ...(weight === undefined ? {} : { advisedWeight: weight, weight }),
       ...(unramped && { unramped }),
       ...(endpoint.isOnlyUnready && { notReady: true }),
@@ -142,7 +144,10 @@ export function storedEntry(ports: readonly SlicePort[], entry: Endpoint): Slice
   return { address: entry.address, portsKey: formatPortsKey(ports), ports, entry };
 }
 
-/** The stored endpoints that are still found, in their present state if their ports are the same. */
+/**
+ * Returns only the stored endpoints that are still found, and no new ones. Each has its present state if its ports are
+ * the same, and otherwise its stored one.
+ */
 export function withoutNewEndpoints(
   own: readonly StoredSlice[],
   found: readonly SliceEntry[],
@@ -152,9 +157,9 @@ export function withoutNewEndpoints(
     spec.endpoints.map((endpoint) => storedEntry(spec.ports, endpoint)),
   );
   return stored.flatMap((entry) => {
-    const now = byAddress.get(entry.address);
-    if (now === undefined) return [];
-    return [now.portsKey === entry.portsKey ? now : entry];
+    const current = byAddress.get(entry.address);
+    if (current === undefined) return [];
+    return [current.portsKey === entry.portsKey ? current : entry];
   });
 }
 
@@ -204,6 +209,6 @@ function gainsEndpoints({
   if (replaces === undefined) return true;
   const { ports, endpoints } = replaces.resource.spec;
   if (formatPortsKey(ports) !== packed.portsKey) return true;
-  const known = new Set<string>(endpoints.map(({ address }) => address));
-  return packed.endpoints.some(({ address }) => !known.has(address));
+  const storedAddresses = new Set<string>(endpoints.map(({ address }) => address));
+  return packed.endpoints.some(({ address }) => !storedAddresses.has(address));
 }

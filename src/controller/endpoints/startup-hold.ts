@@ -21,7 +21,7 @@ export interface StartupHoldOptions {
   readonly countRemovals: () => RemovalCount;
   /** Lists pods and EndpointSlices again; resolves when both stores have received another complete list. */
   readonly relist: (signal: AbortSignal) => Promise<void>;
-  /** Called for each RealServer with endpoints that were held, when it may be reconciled completely. */
+  /** Called when the hold ends, for each RealServer whose endpoints it has kept. */
   readonly onEnd: (realServer: ObjectKey) => void;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -42,6 +42,7 @@ export function endpointName(realServer: ObjectKey, address: string): string {
  */
 export class StartupHold {
   readonly #options: StartupHoldOptions;
+  /** The endpoints whose removal is held back, and the earliest time for a list that confirms it. */
   #held: HeldRemoval | undefined;
 
   constructor(options: StartupHoldOptions) {
@@ -72,6 +73,7 @@ export class StartupHold {
     const { clock, countRemovals } = this.#options;
     const count = countRemovals();
     const { existing, removed } = count;
+    // The result is undefined if this is no mass removal, or if this list confirms it.
     this.#held = evaluateRemoval(
       {
         removed,

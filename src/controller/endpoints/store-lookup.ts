@@ -19,6 +19,7 @@ export function createEndpointLookup(
       stores.endpointSlices.byIndex('service', objectKey({ namespace: inNamespace, name: serviceName })),
     service: (inNamespace, serviceName) =>
       stores.servicePorts.get(objectKey({ namespace: inNamespace, name: serviceName })),
+    // The index `onNodes` has the addresses of Services that kube-proxy serves on the nodes.
     isAcceptedByNodes: (ip) => stores.servicePorts.byIndex('onNodes', ip).length > 0,
     node: (nodeName) => stores.nodes.get(nodeName),
     storedPorts: () =>
@@ -35,6 +36,7 @@ function findPods(
   namespace: string,
   selector: LabelSelector,
 ): readonly PodRecord[] {
+  // Each index key is a label that the selector requires, or `anyPodOf` if it requires none.
   return selectorIndexKeys(namespace, selector)
     .flatMap((indexKey) =>
       indexKey === anyPodOf(namespace)

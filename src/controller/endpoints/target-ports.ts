@@ -27,14 +27,18 @@ export function withTargetPorts(
   });
 }
 
-const unchanged: FoundPorts = { ports: [], missingPortsText: undefined };
+const noTargetPorts: FoundPorts = { ports: [], missingPortsText: undefined };
 
-/** @param pod undefined for a static address */
+/**
+ * Looks up the target port of each virtual port for one server. The list is empty if no virtual port has a
+ * `targetPort`.
+ * @param pod undefined for a static address
+ */
 export function findTargetPorts(
   virtualPorts: readonly TargetedPort[],
   pod: PodRecord | undefined,
 ): FoundPorts {
-  if (virtualPorts.every(({ targetPort }) => targetPort === undefined)) return unchanged;
+  if (virtualPorts.every(({ targetPort }) => targetPort === undefined)) return noTargetPorts;
   const ports: SlicePort[] = [];
   const missing: string[] = [];
   for (const { name, protocol, port: virtual, targetPort = virtual } of virtualPorts) {
@@ -67,9 +71,9 @@ export function completePorts(
   if (added.length === 0) return matched;
   // A port without a name must be the only port of a slice. So it is repeated under the name of each virtual port that
   // has no other target.
-  const left = unmatched.filter(({ targetPort }) => targetPort === undefined);
+  const withoutTarget = unmatched.filter(({ targetPort }) => targetPort === undefined);
   const named = (matched ?? []).flatMap((port) =>
-    port.name === undefined ? left.map(({ name }) => ({ name, ...port })) : port,
+    port.name === undefined ? withoutTarget.map(({ name }) => ({ name, ...port })) : port,
   );
   return [...named, ...added];
 }

@@ -41,18 +41,18 @@ export class AssumedCluster {
     });
     const { className, gateway, loginServices, allowUnverifiedBackends, allowSharedHosts } = this.#values;
     const ourClasses = this.#classes.filter(({ controller }) => controller === ingressController);
-    const written = findIngressClass(className ?? '', ourClasses) ?? ourClasses[0];
+    const classInFiles = findIngressClass(className ?? '', ourClasses) ?? ourClasses[0];
     this.#target = {
-      name: written?.name ?? 'lvs',
+      name: classInFiles?.name ?? 'lvs',
       controller: ingressController,
       isDefault: false,
-      gateway: gateway || (written ? written.gateway : 'lvs-system/ingress'),
+      gateway: gateway || (classInFiles ? classInFiles.gateway : 'lvs-system/ingress'),
       permissions: {
-        loginServices: loginServices ?? written?.permissions.loginServices ?? [],
-        allowsUnverified: allowUnverifiedBackends ?? written?.permissions.allowsUnverified ?? false,
-        sharesHosts: allowSharedHosts ?? written?.permissions.sharesHosts ?? false,
-        enforcesLimits: this.#values.enforceLimits ?? written?.permissions.enforcesLimits ?? false,
-        servesCanaries: this.#values.serveCanaries ?? written?.permissions.servesCanaries ?? false,
+        loginServices: loginServices ?? classInFiles?.permissions.loginServices ?? [],
+        allowsUnverified: allowUnverifiedBackends ?? classInFiles?.permissions.allowsUnverified ?? false,
+        sharesHosts: allowSharedHosts ?? classInFiles?.permissions.sharesHosts ?? false,
+        enforcesLimits: this.#values.enforceLimits ?? classInFiles?.permissions.enforcesLimits ?? false,
+        servesCanaries: this.#values.serveCanaries ?? classInFiles?.permissions.servesCanaries ?? false,
       },
     };
     const grants = resources.referenceGrants.map(asObject).map(parseReferenceGrant);
@@ -63,7 +63,10 @@ export class AssumedCluster {
     };
   }
 
-  /** Returns the class that would serve an Ingress, or undefined if it is known to belong to a third controller. */
+  /**
+   * Returns the class that would serve an Ingress, or undefined if it is known to belong to a third controller. Classes
+   * of nginx, and of other controllers under k8s.io, are assumed to migrate to ours.
+   */
   classOf({ className }: Ingress): IngressClassRecord | undefined {
     const found = findIngressClass(className, this.#classes);
     if (found === undefined || found.name === this.#target.name) return this.#target;
@@ -73,8 +76,8 @@ export class AssumedCluster {
 
   gateway(key: string): GatewayRecord {
     const { gateways, listenerSets } = this.#resources;
-    const written = gateways.find(({ metadata }) => objectKey(metadata) === key);
-    const gateway = parseGateway(asObject(written ?? this.#chartGateway(key)));
+    const gatewayInFiles = gateways.find(({ metadata }) => objectKey(metadata) === key);
+    const gateway = parseGateway(asObject(gatewayInFiles ?? this.#chartGateway(key)));
     const sets = listenerSets
       .map(asObject)
       .map(parseListenerSet)

@@ -13,6 +13,10 @@ export interface BackendReadiness {
   readonly hasDeadRule: boolean;
 }
 
+/**
+ * Finds the backends of a route that cannot serve.
+ * @param nameProblemOf returns why the DNS name of a backend of type ExternalName cannot be used
+ */
 export function readinessOf(
   route: ServedRoute,
   backends: readonly Backend[],
@@ -33,6 +37,8 @@ export function readinessOf(
       serving.add(backend.ref);
     else unready.add(`Service ${namespace}/${name} has no ready pod for port ${backend.port.port}.`);
   }
+  // Each entry has the backends of one rule. An authentication server (`authRefs`) is an entry of its own, because its
+  // rule fails without it.
   const rules =
     'rules' in route
       ? route.rules.flatMap((rule) =>

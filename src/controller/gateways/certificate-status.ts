@@ -19,6 +19,7 @@ import {
 } from '#gateway';
 import { trueCondition, type DesiredCondition } from './own-conditions.ts';
 
+/** `CertificateRights` has the ReferenceGrants and quotas that decide whether a listener may use a Secret. */
 export interface CertificateLookup extends CertificateRights {
   /**
    * The L7 switches' report on certificates, since only they read Secrets. An empty text means that an object is
@@ -69,6 +70,7 @@ export function checkClientCas(
   lookup: CertificateLookup,
 ): CertificateProblem | undefined {
   if (clientValidationOf(gateway, listener) === undefined) return undefined;
+  // Each reference is the key of a ConfigMap, or the reason why it is invalid.
   const refs = findClientCaRefs(gateway, listener, lookup);
   const problems = refs.flatMap<Omit<CertificateProblem, 'hasNoCertificate'>>((ref) =>
     typeof ref === 'string'
@@ -115,7 +117,10 @@ export function clientCertificateConditions(
   ];
 }
 
-/** @param problem what the L7 switches report about the object */
+/**
+ * Turns the report of the L7 switches on a Secret or ConfigMap into a problem.
+ * @param problem what they report: an empty text if the object is usable, and undefined if they have not checked it yet
+ */
 function checkReported(
   object: string,
   problem: string | undefined,
@@ -152,6 +157,7 @@ function checkServerCertificates(
   const { listener, ingresses } = attached;
   if (!terminatesTls(listener) || isUnusedTlsListener(attached)) return undefined;
   const refs = findCertificateRefs(gateway, listener, rights);
+  // A broken Secret is still usable while the L7 switches keep its last good certificate.
   const isUsable = (secret: string): boolean =>
     report.get(secret) === '' || report.get(lastGoodKey(secret)) !== undefined;
   // The events of each Ingress report the problems of its own Secrets.

@@ -82,10 +82,12 @@ export function classStatus(
     hasRetries,
     now,
   }: {
+    /** Why the parameters of the class are invalid. */
     readonly problem: Problem | undefined;
     readonly missing: readonly string[];
     readonly hasSwitches: boolean;
     readonly hasListenerSets: boolean;
+    /** Whether the CRD of HTTPRoute has the field for retries. */
     readonly hasRetries: boolean;
     readonly now: string;
   },

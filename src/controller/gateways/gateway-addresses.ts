@@ -7,7 +7,7 @@ import {
   annotationKey,
   readAnnotations,
   describeAnnotation,
-  isAmong,
+  areAddressesAmong,
 } from '../services/annotations.ts';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { gatewayServiceKeyOf } from './object-names.ts';
@@ -26,7 +26,7 @@ export function addressFields(gateway: GatewayRecord, available: readonly IpFami
   const families = namedFamilies(gateway) ?? available;
   const poolField = pool === undefined ? {} : { pool };
   const shared = sharedAs === undefined ? {} : { sharedAs };
-  const poolAddressCount = countChosen(gateway);
+  const poolAddressCount = countPoolChosen(gateway);
   const isOfEachFamily = poolAddressCount === 'OfEachFamily';
   const missing = families.filter((family) => !named.some((ip) => familyOf(ip) === family));
   const requestedFamilies = isOfEachFamily
@@ -38,14 +38,15 @@ export function addressFields(gateway: GatewayRecord, available: readonly IpFami
       ...requestedFamilies.map((family) => ({ family, ...poolField, ...shared })),
     ],
     ...(isOfEachFamily && annotations['address-families'] === undefined && families.length > 1
-      ? { missingAddresses: 'LeaveOut' }
+      ? // A family for which no address is available is left out, instead of failing the Gateway.
+        { missingAddresses: 'LeaveOut' }
       : {}),
   };
 }
 
 /**
- * Reports the fields that ask for an address that only some clients can reach. The Gateway does not get such an
- * address, because we cannot keep other clients from it.
+ * Reports the `routability` fields that ask for an address that only some clients can reach. The Gateway does not get
+ * such an address, because we cannot keep other clients from it.
  */
 export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecord): readonly Problem[] {
   return restrictedRoutability.map((field) => ({
@@ -66,11 +67,11 @@ export function addressProblems(gateway: GatewayRecord): readonly Problem[] {
     return [{ reason: 'UnsupportedAddress', message }];
   }
   const named = namedAddresses(gateway);
-  if (!isAmong(addressesOf(readAnnotations(gateway)) ?? [], named)) {
+  if (!areAddressesAmong(addressesOf(readAnnotations(gateway)) ?? [], named)) {
     const message = 'spec.addresses and the annotation name different addresses. Remove the annotation.';
     return [{ reason: 'AddressNamedTwice', message }];
   }
-  if (namedFamilies(gateway) !== undefined && countChosen(gateway) === 0) {
+  if (namedFamilies(gateway) !== undefined && countPoolChosen(gateway) === 0) {
     const message =
       `${describeAnnotation('address-families')} applies only to addresses that AddressPools choose, ` +
       'but all are set explicitly. Remove it.';
@@ -91,6 +92,7 @@ export function availableFamilies(
   const { 'address-pool': named } = readAnnotations(gateway);
   const labels = namespaces.store.get(namespace)?.labels;
   const inPools = new Set(
+    // `poolOutline` leaves out the status of a pool, so that a change of it does not wake this reconcile.
     [...addressPools.store.part(poolOutline).values()]
       .filter(({ name, spec }) => (named === undefined ? spec.default : name === named))
       .filter(({ spec }) => isNamespaceAdmitted(spec, namespace, labels))
@@ -118,8 +120,11 @@ export function namedAddresses(gateway: GatewayRecord): readonly string[] {
   return named.length > 0 ? named : (addressesOf(readAnnotations(gateway)) ?? []);
 }
 
-/** How many addresses AddressPools choose: one for each entry without a value, if there are several entries. */
-function countChosen(gateway: GatewayRecord): number | 'OfEachFamily' {
+/**
+ * Returns how many addresses AddressPools choose: one for each entry of `spec.addresses` without a value. If the
+ * Gateway names no address and has at most one such entry, they choose one of each family.
+ */
+function countPoolChosen(gateway: GatewayRecord): number | 'OfEachFamily' {
   const emptyEntries = gateway.addresses.filter(({ value }) => value === '').length;
   return emptyEntries <= 1 && namedAddresses(gateway).length === 0 ? 'OfEachFamily' : emptyEntries;
 }

@@ -43,6 +43,7 @@ export interface DesiredGatewayObjects {
 export interface GatewayObjectsInput {
   readonly listeners: readonly AttachedListener[];
   readonly lookup: GatewayLookup;
+  /** The merged BalancingPolicies of the Gateway and its class. */
   readonly policy?: AppliedPolicy;
   /** The Service that selects the L7 switch pods. */
   readonly switches: SwitchServiceRef | undefined;
@@ -68,12 +69,17 @@ export function gatewayObjects(
   if (served.length === 0) return { objects: [], problems, granted, switchedPorts: [] };
   const name = virtualServiceNameOf(gateway);
   const objects: DesiredObject[] = [];
-  const add = (type: ResourceType, objectName: string, written: Readonly<Record<string, unknown>>): void => {
+  const add = (type: ResourceType, objectName: string, rawSpec: Readonly<Record<string, unknown>>): void => {
     const { namespace } = gateway;
     const metadata = { namespace, name: objectName };
-    const parsed = parseResource({ apiVersion, kind: type.kind, metadata, spec: written });
+    const parsed = parseResource({ apiVersion, kind: type.kind, metadata, spec: rawSpec });
     if (parsed.ok)
-      objects.push({ type, name: objectName, written, spec: parsed.resource.spec as DesiredObject['spec'] });
+      objects.push({
+        type,
+        name: objectName,
+        written: rawSpec,
+        spec: parsed.resource.spec as DesiredObject['spec'],
+      });
     else problems.push(...parsed.problems.map((problem) => toGatewayProblem(problem, gateway, policy)));
   };
   const areAllListenersL7 = served.every(({ listener }) => needsSwitch(listener));
@@ -89,11 +95,11 @@ export function gatewayObjects(
     ...(readAnnotations(gateway).forwarding === 'NAT' && localPodForwarding),
     scheduler: schedulerOf(gateway, policy),
   });
-  const switched = new Map(
+  const switchListenersByPort = new Map(
     served.flatMap(({ listener }) => (needsSwitch(listener) ? [[listener.port, listener] as const] : [])),
   );
   if (switches !== undefined)
-    for (const [port, listener] of switched) {
+    for (const [port, listener] of switchListenersByPort) {
       const objectName = switchServerNameOf(gateway, listener);
       add(realServerType, objectName, {
         virtualServiceRef: { name, port: portNameOf(listener) },
@@ -106,13 +112,16 @@ export function gatewayObjects(
     const [route] = routes;
     if (route === undefined || needsSwitch(listener)) continue;
     const port = portNameOf(listener);
+    // A share is a backend's part of the listener's clients. The parts of unusable backends form one share whose
+    // connections are refused.
     const shares = sharesOf(
       findBackends(route, lookup),
       ({ ref: { namespace, name: service }, port: target }) =>
         takesClients({ namespace, service, port: target }, { gateway, listener }, lookup),
     );
     for (const share of shares) {
-      // A rejecting server has no connections, so a least-connection scheduler would send it nearly all clients.
+      // A server that refuses connections has none open, so a least-connection scheduler would send it nearly all
+      // clients.
       if (share.kind === 'refused' && !hasFixedShares(schedulerOf(gateway, policy))) continue;
       const objectName = realServerNameOf(gateway, listener, share.kind === 'served' ? share : undefined);
       const { weight } = share;
@@ -126,12 +135,12 @@ export function gatewayObjects(
         granted.set(objectName, objectKey({ namespace: share.namespace, name: share.service }));
     }
   }
-  return { objects, problems, granted, switchedPorts: [...switched.keys()] };
+  return { objects, problems, granted, switchedPorts: [...switchListenersByPort.keys()] };
 }
 
 /**
- * Checks only the L7 switch itself, so a failing application cannot take it out of rotation. The switch keeps an unused
- * HTTPS port closed, which must raise no alert.
+ * Returns the health check of the L7 switches on a port. It checks only the switch itself, so a failing application
+ * cannot take it out of rotation. The switch keeps an unused HTTPS port closed, which must raise no alert.
  */
 function switchCheck(served: readonly AttachedListener[], port: number): object {
   const portListeners = served.filter(({ listener }) => listener.port === port && needsSwitch(listener));
@@ -183,8 +192,9 @@ function forwardingProblems(
 }
 
 /**
- * Rejects a policy that counts servers if the Gateway mixes L4 and L7 listeners. Directors count a port's real servers,
- * which are pods for L4 but L7 switches for L7, where the L7 switches count the pods.
+ * Rejects a policy that counts healthy servers (quorum, panic threshold) if the Gateway mixes L4 and L7 listeners.
+ * Directors count a port's real servers, which are pods for L4 but L7 switches for L7, where the L7 switches count the
+ * pods.
  */
 function countingProblems(served: readonly AttachedListener[], policy: AppliedPolicy): Problem[] {
   const l7Listener = served.find(({ listener }) => needsSwitch(listener));
@@ -212,6 +222,7 @@ export function rejectMixedListeners(
   const isForSwitches = deliversToNodes(gateway) || needsSwitch(first.listener);
   return listeners.map((attached) => {
     const { listener, problem } = attached;
+    // Only a listener of a ListenerSet has an `origin`.
     if (listener.origin === undefined || problem !== undefined || needsSwitch(listener) === isForSwitches)
       return attached;
     const message = `The forwarding or the policy of Gateway ${objectKey(gateway)} allows no listener of protocol ${listener.protocol}.`;

@@ -64,8 +64,12 @@ import {
   type VirtualServiceSpec,
 } from '#api';
 import type { GrantedServices } from '../endpoints/granted-services.ts';
-import { ignoredHints, lostAddresses, misplacedAnnotations } from '../services/address-warnings.ts';
-import { capturedAddresses } from '../services/external-ips.ts';
+import {
+  warnOfIgnoredHints,
+  warnOfLostAddresses,
+  misplacedAnnotations,
+} from '../services/address-warnings.ts';
+import { warnOfCapturedAddresses } from '../services/external-ips.ts';
 import {
   catchRejection,
   describeRejection,
@@ -92,14 +96,14 @@ import {
 } from './gateway-objects.ts';
 import { gatewayStatus, withoutAddresses, type GatewayStatusInput } from './gateway-status.ts';
 import { IngressReconciler } from './ingress-reconciler.ts';
-import { listenerSetStatuses, withoutParent } from './listener-set-status.ts';
+import { listenerSetStatuses, orphanedSetStatus } from './listener-set-status.ts';
 import { gatewayServiceKeyOf, virtualServiceNameOf } from './object-names.ts';
 import { policyOf, problemOfParameters, problemOfProxySenders } from './parameters.ts';
 import { quotasKind, RouteQuotas } from './route-quotas.ts';
 import { isGatewayRejected, routeParents } from './route-status.ts';
 import { RouteWinners } from './route-winners.ts';
 import {
-  areListed,
+  areGatewayKindsListed,
   attachedListeners,
   certificateReport,
   createGatewayLookup,
@@ -107,7 +111,7 @@ import {
   namespaceLabelLookup,
   listenerRules,
   missingKinds,
-  nameProblemOf,
+  dnsProblemOf,
   routeKinds,
   routesBy,
   gatewayOfParent,
@@ -128,6 +132,7 @@ export interface GatewayReconcilerOptions {
   /** A fenced client: writes fail when this process does not lead. */
   readonly client: KubeClient;
   readonly fieldManager: string;
+  /** Which RealServers may use Services of other namespaces, by a ReferenceGrant. */
   readonly grants: GrantedServices;
   readonly recorder: Pick<EventRecorder, 'record'>;
   /** The namespace of the L7 switches, if there are any. */
@@ -136,6 +141,7 @@ export interface GatewayReconcilerOptions {
   readonly logger: Pick<Logger, 'warn'>;
   readonly clock: Clock;
   readonly enqueue: (key: string) => void;
+  /** Shares one computed result between reconciles, and tracks what it has read. */
   readonly reads: Pick<TrackedReads, 'share'>;
 }
 
@@ -154,9 +160,13 @@ const notFoundRetryMs = 2000;
 export class GatewayReconciler {
   readonly #options: GatewayReconcilerOptions;
   readonly #objects: OwnedObjects;
+  /** Keeps old RealServers until their successors can take the clients. */
   readonly #superseded: SupersededServers;
+  /** Tracks on which ports the L7 switches accept connections. */
   readonly #ports: SwitchPorts;
+  /** Tracks when a Gateway has completed a change from SNAT to a method that keeps client addresses. */
   readonly #snatEnds: SnatEndTracker;
+  /** The older routes that take all clients of another route. */
   readonly #winners = new RouteWinners();
   readonly #quotas: RouteQuotas;
   readonly #ingresses: IngressReconciler;
@@ -180,7 +190,7 @@ export class GatewayReconciler {
   async reconcile(name: ObjectKey, signal: AbortSignal, kind: string): Promise<WorkResult> {
     const { kinds } = this.#options;
     // Until every kind has been listed, an empty store does not mean that there are no objects.
-    if (!areListed(kinds)) return { kind: 'again', afterMs: unlistedRetryMs };
+    if (!areGatewayKindsListed(kinds)) return { kind: 'again', afterMs: unlistedRetryMs };
     try {
       switch (kind) {
         case gatewayType.kind:
@@ -266,7 +276,7 @@ export class GatewayReconciler {
     const gateway = entry.object;
     const isOfOurClass = this.#isOfOurClass(gateway);
     if (isOfOurClass !== false && kinds.ingresses)
-      this.#ingresses.update(gateway, this.#quotas.excessOf(key));
+      this.#ingresses.update(gateway, this.#quotas.routesOverQuotaOf(key));
     if (isOfOurClass === true) return this.#reconcileOurGateway(entry, signal);
     if (isOfOurClass === undefined) await this.#applySourceRanges(gateway, signal);
     else {
@@ -287,9 +297,14 @@ export class GatewayReconciler {
     for (const route of this.#winners.update(key, listeners)) this.#options.enqueue(route);
     const policy = this.#policyOf(gateway);
     const switches = this.#switches?.refOf(key);
-    const [known, families] = [this.#grantedTo(gateway), availableFamilies(gateway, kinds)];
+    // `gatewayObjects` needs to know whether the Gateway has or will get the address of a node instead of a VIP.
+    const [assignedIps, families] = [this.#assignedAddressesOf(gateway), availableFamilies(gateway, kinds)];
     const lookup = { pools: readPools(gateway.namespace, kinds), kinds };
-    const isOnNode = getsNodeAddress(gateway, { named: namedAddresses(gateway), known, families }, lookup);
+    const isOnNode = getsNodeAddress(
+      gateway,
+      { named: namedAddresses(gateway), known: assignedIps, families },
+      lookup,
+    );
     const switchService = this.#switches?.find(key);
     const desired = gatewayObjects(gateway, {
       isOnNode,
@@ -301,54 +316,55 @@ export class GatewayReconciler {
     });
     // The forwarding method with which this Gateway could keep client addresses.
     const method = isOnNode ? 'NAT' : 'DR';
-    const proxySenderProblem =
+    const proxyProtocolProblem =
       desired.switchedPorts.length === 0
         ? undefined
         : problemOfProxySenders(policy, findSnatRemedy(gateway, method), kinds);
     const problems = [
       ...this.#problemsOf(gateway),
       ...desired.problems,
-      ...(proxySenderProblem ? [proxySenderProblem] : []),
+      ...(proxyProtocolProblem ? [proxyProtocolProblem] : []),
     ];
     if (problems.length === 0)
       problems.push(...(await this.#problemsOfNames(gateway, desired.objects, signal)));
     if (problems.length === 0)
       problems.push(...(this.#switches?.problemsOfPorts(key, desired.switchedPorts.length) ?? []));
-    const wanted = desired.objects.find(({ type }) => type === virtualServiceType);
-    const { keepsClients, waitMs: snatWaitMs = Infinity } = this.#snatEnds.evaluate(key, {
-      isAsked: keepsClientAddresses(gateway, method),
+    const desiredVirtualService = desired.objects.find(({ type }) => type === virtualServiceType);
+    const { keepsClients: keepsClientIps, waitMs: snatWaitMs = Infinity } = this.#snatEnds.evaluate(key, {
+      wantsClientIps: keepsClientAddresses(gateway, method),
       isPublished: switchService?.keepsClients === true,
       virtualService: this.#virtualServiceOf(gateway),
-      wanted: wanted?.spec,
+      wanted: desiredVirtualService?.spec,
     });
     let result = done;
     const rejection = await catchRejection(async () => {
-      // A Gateway that asks only for restricted addresses gets no objects. That is applied despite other problems, so
-      // that the previous objects stop serving.
+      // A Gateway that asks only for addresses of restricted `routability` gets no objects. That is applied despite
+      // other problems, so that the previous objects stop serving.
       if (problems.length === 0 || lacksPublicAddress(gateway))
-        result = await this.#serve(gateway, { ...desired, keepsClients }, signal);
+        result = await this.#serve(gateway, { ...desired, keepsClients: keepsClientIps }, signal);
       else if ((await this.#applySourceRanges(gateway, signal))?.isClosed === true)
         problems.push(invalidRangesProblem);
     });
     const virtualService = this.#virtualServiceOf(gateway);
-    const { closed, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
+    const { closed: closedPorts, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
     const input: GatewayStatusInput = {
       gateway,
       method,
       listeners,
       problems,
-      wanted: wanted?.spec as VirtualServiceSpec | undefined,
-      limits: listUnappliedSettings(policy.fields),
+      wanted: desiredVirtualService?.spec as VirtualServiceSpec | undefined,
+      unsupportedSettings: listUnappliedSettings(policy.fields),
       virtualService,
       rejection: rejection && describeRejection(rejection),
       cluster: {
         missingKinds: missingKinds(kinds),
         areSwitchesDown: switches !== undefined && hasNoReadyPod(kinds, objectKey(switches)),
-        closedPorts: closed,
+        closedPorts,
       },
       certificates: {
         grantsOf: (namespace) => createGatewayLookup(kinds).grantsOf(namespace),
         gatewaysOf: (namespace) =>
+          // An outline is the part of an object that matters here. Changes of the rest do not wake this reconcile.
           kinds.gateways.store
             .part(gatewayOutline)
             .byIndex('namespace', namespace)
@@ -395,7 +411,7 @@ export class GatewayReconciler {
     const entry = listenerSets.store.entry(key);
     if (entry === undefined || gateways.store.part(gatewayOutline).get(entry.object.gateway ?? ''))
       return done;
-    const status = withoutParent(entry.object, this.#now());
+    const status = orphanedSetStatus(entry.object, this.#now());
     if (status !== undefined && !isEqualJson(status, entry.object.status))
       await this.#writeStatus(listenerSetType, entry, status, signal);
     return done;
@@ -404,38 +420,38 @@ export class GatewayReconciler {
   #listenersOf(gateway: GatewayRecord): readonly AttachedListener[] {
     const attached = attachedListeners(gateway, this.#options.kinds);
     const listeners = rejectMixedListeners(gateway, attached, this.#policyOf(gateway));
-    return withoutRoutesOverQuota(listeners, this.#quotas.excessOf(objectKey(gateway)));
+    return withoutRoutesOverQuota(listeners, this.#quotas.routesOverQuotaOf(objectKey(gateway)));
   }
 
   /**
-   * Whether the status of a Gateway or ListenerSet may be written now. Under the quotas, the routes of an edited one
-   * rank behind those of other Gateways, but only until it has a new status. So that status waits until the routes that
-   * no longer fit have been rejected in their own statuses.
+   * Whether the status of a Gateway or ListenerSet may be written now. Under the quotas of the L7 switches, the routes
+   * of an edited one (whose status is older than its spec) rank behind those of other Gateways, but only until it has a
+   * new status. So that status waits until the routes that no longer fit have been rejected in their own statuses.
    */
   #canWriteStatus(gateway: GatewayRecord, subject: Parameters<typeof isEdited>[0] = gateway): boolean {
-    const rejected = this.#quotas.excessOf(objectKey(gateway))?.keys() ?? [];
+    const rejected = this.#quotas.routesOverQuotaOf(objectKey(gateway))?.keys() ?? [];
     if (!isEdited(subject)) return true;
-    const whole = gatewayWithListenerSets(gateway, this.#options.kinds);
-    return ![...rejected].some((route) => isAlreadyAdmitted(route, whole));
+    const withSetListeners = gatewayWithListenerSets(gateway, this.#options.kinds);
+    return ![...rejected].some((route) => isAlreadyAdmitted(route, withSetListeners));
   }
 
   #warn(gateway: GatewayRecord, status: GatewayStatus): WorkResult {
     const { namespace, name, uid } = gateway;
     const { addressPools, servicePorts } = this.#options.kinds;
     const regarding = { apiVersion: apiVersionOf(gatewayType), kind: gatewayType.kind, namespace, name, uid };
-    const known = gateway.status.addresses.map(({ value }) => value);
+    const publishedIps = gateway.status.addresses.map(({ value }) => value);
     const next = status.addresses.map(({ value }) => value);
-    const granted = this.#grantedTo(gateway);
+    const granted = this.#assignedAddressesOf(gateway);
     return this.#warnings.update(regarding, [
-      ...capturedAddresses(known, servicePorts.store),
-      ...ignoredHints('Gateway', gateway, granted, addressPools.store),
+      ...warnOfCapturedAddresses(publishedIps, servicePorts.store),
+      ...warnOfIgnoredHints('Gateway', gateway, granted, addressPools.store),
       ...misplacedAnnotations(gateway),
       ...warnOfWrongKindAnnotations(gateway, 'Gateway'),
-      ...lostAddresses('Gateway', { known, next }, granted),
+      ...warnOfLostAddresses('Gateway', { known: publishedIps, next }, granted),
     ]);
   }
 
-  #grantedTo(gateway: GatewayRecord): readonly IpAddress[] {
+  #assignedAddressesOf(gateway: GatewayRecord): readonly IpAddress[] {
     const virtualService = this.#virtualServiceOf(gateway);
     return virtualService ? readVirtualServiceStatus(virtualService).addresses.map(({ ip }) => ip) : [];
   }
@@ -516,7 +532,7 @@ export class GatewayReconciler {
         ports: switchedPorts,
         isToNodes: deliversToNodes(gateway),
         keepsClients,
-        addresses: this.#grantedTo(gateway).filter((ip) => !isNodeAddress(ip, this.#options.kinds)),
+        addresses: this.#assignedAddressesOf(gateway).filter((ip) => !isNodeAddress(ip, this.#options.kinds)),
         gatewayClass,
       };
       const rejection = await catchRejection(async () =>
@@ -566,6 +582,7 @@ export class GatewayReconciler {
     const { object: route } = entry;
     const lookup = createGatewayLookup(kinds);
     const backends = findBackends(route, lookup);
+    // The parents whose GatewayClass is missing. Their status entries stay as they are.
     const undecided: ParentRef[] = [];
     const evaluated = route.parentRefs.flatMap((parentRef) => {
       const gateway = gatewayOfParent(parentRef, kinds);
@@ -575,8 +592,8 @@ export class GatewayReconciler {
       if (isOfOurClass !== true) return [];
       // The listeners of ListenerSets are read only for a route that names one, so that other routes do not depend on
       // them.
-      const whole = isListenerSet(parentRef) ? gatewayWithListenerSets(gateway, kinds) : gateway;
-      const listeners = validateListeners(whole, listenerRules(kinds));
+      const withSetListeners = isListenerSet(parentRef) ? gatewayWithListenerSets(gateway, kinds) : gateway;
+      const listeners = validateListeners(withSetListeners, listenerRules(kinds));
       const key = objectKey(gateway);
       if (!this.#winners.isKnown(key)) this.#winners.update(key, this.#listenersOf(gateway));
       const attachment = this.#quotas.applyTo(
@@ -584,8 +601,8 @@ export class GatewayReconciler {
         route,
         key,
       );
-      const isByPort = route.kind === 'TCPRoute' || route.kind === 'UDPRoute';
-      const shareNote = isByPort
+      const isL4Route = route.kind === 'TCPRoute' || route.kind === 'UDPRoute';
+      const shareNote = isL4Route
         ? describeRedistributedShare(schedulerOf(gateway, this.#policyOf(gateway)))
         : undefined;
       const usages = (attachment.kind === 'attached' ? attachment.listeners : [])
@@ -603,7 +620,7 @@ export class GatewayReconciler {
           method,
           winners,
           backends: checked,
-          readiness: readinessOf(route, checked, lookup, (backend) => nameProblemOf(kinds, backend)),
+          readiness: readinessOf(route, checked, lookup, (backend) => dnsProblemOf(kinds, backend)),
           shareNote,
         },
       ];

@@ -46,7 +46,7 @@ export interface GatewayStatusInput {
   /** The desired spec of the VirtualService, or undefined if the Gateway needs none. */
   readonly wanted: VirtualServiceResource['spec'] | undefined;
   /** Messages about the parts of its policy that L7 switches do not support. */
-  readonly limits: readonly string[];
+  readonly unsupportedSettings: readonly string[];
   /** The stored VirtualService, if there is one. */
   readonly virtualService: VirtualServiceResource | undefined;
   /** Why the API server does not store the generated objects. */
@@ -61,22 +61,23 @@ export interface GatewayStatusInput {
 export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
   const { gateway, listeners, now } = input;
   const { generation, status } = gateway;
-  const isClosed = lacksPublicAddress(gateway);
+  const hasNoPublicAddress = lacksPublicAddress(gateway);
   const accepted = acceptedCondition(input);
   const serviceStatus = input.virtualService && readVirtualServiceStatus(input.virtualService);
+  // `Programmed` as far as the directors are concerned. It ignores whether the L7 switches listen yet.
   const directorsCondition = programmedCondition(input, accepted, serviceStatus);
   const programmed =
     (directorsCondition.status === 'True' ? findNotListeningCondition(input) : undefined) ??
     directorsCondition;
-  const clients = (serviceStatus?.conditions ?? [])
+  const clientsServedConditions = (serviceStatus?.conditions ?? [])
     .filter(({ type }) => type === 'ClientsServed')
     .map(({ type, reason, message }) => falseCondition(type, reason, message));
   const desired = [
     accepted,
     programmed,
-    ...clients,
+    ...clientsServedConditions,
     ...warningsCondition([
-      ...(isClosed ? [] : routabilityProblems(gateway)),
+      ...(hasNoPublicAddress ? [] : routabilityProblems(gateway)),
       ...readWarnings(serviceStatus?.conditions ?? []).filter(isOfGateway),
     ]),
     ...clientCertificateConditions(gateway, input.certificates),
@@ -93,13 +94,15 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
   const failed = [accepted, programmed].find((condition) => condition.status !== 'True');
   // The Gateway API asks for the reason Invalid even if the certificate is about to be issued.
   const isAwaiting = directorsCondition.status === 'True' && awaitsCertificate(input);
+  // The blocker is what keeps the Gateway from working. `withProgressCondition` turns it into the condition Reconciling
+  // or Stalled.
   const blocker = failed && {
     ...toBlocker(isAwaiting ? { ...failed, reason: 'Pending' } : failed, serviceStatus),
     observedGeneration: generation,
   };
   return {
     conditions: withProgressCondition(conditions, blocker, { stored: status.conditions, now }),
-    addresses: isClosed ? [] : addressesOf(status.addresses, serviceStatus),
+    addresses: hasNoPublicAddress ? [] : addressesOf(status.addresses, serviceStatus),
     listeners: listeners
       .filter(isOfGatewaySpec)
       .map((listener) => listenerStatus(listener, directorsCondition, input, gateway)),
@@ -321,7 +324,7 @@ function addressesOf(
   status: VirtualServiceStatus | undefined,
 ): readonly GatewayAddress[] {
   // The controller prefers the published addresses when it first assigns addresses to the VirtualService, so they stay
-  // until it has decided.
+  // until it has decided. They also stay if it could not keep them (`addressNotKept`), because clients know them.
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
   if (status === undefined || accepted === undefined || accepted.reason === addressNotKept) return published;
   const { addresses, conditions, counts } = status;
@@ -335,17 +338,25 @@ function addressesOf(
 /** Returns notes for the user about an L7 listener, such as that servers see a director's address, not the client's. */
 function listenerNotes(
   listener: GatewayListener,
-  { gateway, limits, method = 'DR' }: Pick<GatewayStatusInput, 'gateway' | 'limits' | 'method'>,
+  {
+    gateway,
+    unsupportedSettings,
+    method = 'DR',
+  }: Pick<GatewayStatusInput, 'gateway' | 'unsupportedSettings' | 'method'>,
 ): readonly string[] {
   if (!needsSwitch(listener)) return [];
   const annotation = annotationKey('forwarding');
-  const address = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: ${method} it has the client's.`;
-  const isKept = readAnnotations(gateway).forwarding !== undefined;
+  const snatNote = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: ${method} it has the client's.`;
+  const keepsClientIps = readAnnotations(gateway).forwarding !== undefined;
   const hasNoHeaders = listener.protocol === 'TLS';
   const { options = [] } = listener.tls ?? {};
-  const unread =
+  const unsupportedOptions =
     options.length === 0 ? [] : [`The L7 switch does not support tls.options ${options.join(', ')}.`];
-  return [...(isKept || hasNoHeaders ? [] : [address]), ...unread, ...limits];
+  return [
+    ...(keepsClientIps || hasNoHeaders ? [] : [snatNote]),
+    ...unsupportedOptions,
+    ...unsupportedSettings,
+  ];
 }
 
 function withType(
@@ -382,9 +393,10 @@ function listenerStatus(
       : falseCondition('Programmed', blocker.reason, blocker.message);
   const [{ protocol }, { name }] = [listener, listener.origin ?? listener];
   const clientCaProblem = checkClientCas(gateway, listener, certificates);
-  const isUnchecked = clientCaProblem?.hasNoCertificate === true && clientCaProblem.status === 'False';
+  const cannotVerifyClients =
+    clientCaProblem?.hasNoCertificate === true && clientCaProblem.status === 'False';
   const rejection =
-    problem ?? (isUnchecked ? { ...clientCaProblem, reason: 'NoValidCACertificate' } : undefined);
+    problem ?? (cannotVerifyClients ? { ...clientCaProblem, reason: 'NoValidCACertificate' } : undefined);
   const certificateProblem = checkListenerCertificates(gateway, attached, certificates);
   const certificateWarnings = describeCertificateWarnings(gateway, listener, certificates);
   const isConflicted = problem?.reason === 'ProtocolConflict' || problem?.reason === 'HostnameConflict';
@@ -415,7 +427,7 @@ function listenerStatus(
       ? falseCondition('Programmed', isConflicted ? problem.reason : 'Invalid', problem.message)
       : programmed,
   ];
-  const stored = status.listeners.find((known) => known.name === name);
+  const stored = status.listeners.find((storedListener) => storedListener.name === name);
   return {
     name,
     supportedKinds,

@@ -48,12 +48,13 @@ export function predictIngressOutcomes(
   // The forwarding method that keeps client addresses is NAT on the address of a node, and DR on a VIP.
   const poolMethods = pools.flatMap((pool) => (pool ? (pool.announce?.node ? 'NAT' : 'DR') : []));
   const methods = poolMethods.includes('NAT') ? poolMethods : ['DR'];
-  const advised = methods.includes('DR') ? 'DR' : 'NAT';
+  const advisedMethod = methods.includes('DR') ? 'DR' : 'NAT';
+  // Returns advice on how to keep client addresses, or undefined if the Gateway sees them.
   const snatRemedyOf = (key: string): string | undefined => {
     const gateway = cluster.gateway(key);
     return findSnatRemedy(
       gateway,
-      methods.find((method) => keepsClientAddresses(gateway, method)) ?? advised,
+      methods.find((method) => keepsClientAddresses(gateway, method)) ?? advisedMethod,
     );
   };
   const translated = resources.ingresses.flatMap(
@@ -69,22 +70,23 @@ export function predictIngressOutcomes(
       listeners: validateListeners(gateway, { hasSwitches: true }),
       labelsOf: cluster.labelsOf,
     };
-    return { gateway, own: ingresses, routes, listeners: attachRoutes(gateway, routes, options) };
+    return { gateway, ingresses, routes, listeners: attachRoutes(gateway, routes, options) };
   });
-  const excess = findRoutesOverQuota(gateways, cluster.quotas);
+  const routesOverQuota = findRoutesOverQuota(gateways, cluster.quotas);
   return gateways.flatMap((entry) => {
-    const reports = reportIngresses(entry.routes, entry.listeners, excess.get(entry));
-    return entry.own.map(({ resource, key, routes, problems }): IngressOutcome => {
+    const reports = reportIngresses(entry.routes, entry.listeners, routesOverQuota.get(entry));
+    return entry.ingresses.map(({ resource, key, routes, problems }): IngressOutcome => {
       const report = reports.get(objectKey(resource.metadata));
       const areRangesBehindSnat =
         snatRemedyOf(key) !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
       const events = [
         ...problems,
         ...(report?.problems ?? []),
-        ...(areRangesBehindSnat ? [noClientAddresses(advised)] : []),
+        ...(areRangesBehindSnat ? [noClientAddresses(advisedMethod)] : []),
       ];
       const all = [
         ...events.map((problem) =>
+          // Only a canary Ingress has `canaries`: its routes, with the backends that depend on its main Ingress.
           classifyProblem(problem, report?.canaries && !report.isServed ? [] : routes),
         ),
         ...(report?.canaries ?? routes).flatMap((route) => checkBackends(route, cluster)),

@@ -32,7 +32,7 @@ import {
   certificateReport,
   createGatewayLookup,
   ingressRoutesOf,
-  nameProblemOf,
+  dnsProblemOf,
 } from './store-lookup.ts';
 
 interface IngressReconcilerOptions {
@@ -44,7 +44,10 @@ interface IngressReconcilerOptions {
   readonly enqueue: (key: string) => void;
 }
 
-/** Pods need a moment to start, and an Ingress is usually created together with them. */
+/**
+ * The delay of the warning about missing pods. Pods need a moment to start, and an Ingress is usually created together
+ * with them.
+ */
 const podsStartMs = 30_000;
 
 interface Outcome {
@@ -57,8 +60,8 @@ export class IngressReconciler {
   readonly #options: IngressReconcilerOptions;
   readonly #warnings: RepeatedWarnings;
   /**
-   * What has become of each Ingress, by Gateway and then by Ingress. That depends on all routes of a Gateway, so the
-   * Gateway's reconcile computes it.
+   * What has become of each Ingress (whether it is served, its Secrets and its problems), by Gateway and then by
+   * Ingress. That depends on all routes of a Gateway, so the Gateway's reconcile computes it.
    */
   readonly #reports = new Map<ObjectKey, ReadonlyMap<ObjectKey, IngressReport>>();
 
@@ -68,7 +71,7 @@ export class IngressReconciler {
   }
 
   /** Enqueues the Ingresses of a Gateway whose report has changed. */
-  update(gateway: GatewayRecord, excess: RoutesOverQuota | undefined): void {
+  update(gateway: GatewayRecord, routesOverQuota: RoutesOverQuota | undefined): void {
     const { kinds, enqueue } = this.#options;
     const key = objectKey(gateway);
     const routes = ingressRoutesOf(kinds, key);
@@ -76,7 +79,7 @@ export class IngressReconciler {
     const reports = reportIngresses(
       routes,
       routes.length === 0 ? [] : attachedListeners(gateway, kinds),
-      excess,
+      routesOverQuota,
     );
     this.#reports.set(key, reports);
     for (const [ingress, report] of reports)
@@ -122,6 +125,7 @@ export class IngressReconciler {
         warnings: [],
       };
     const { gateway: key = '' } = ingressClass;
+    // An outline is the part of an object that matters here. Changes of the rest do not wake this reconcile.
     const gateway = kinds.gateways.isAbsent ? undefined : kinds.gateways.store.part(addressOutline).get(key);
     if (gateway === undefined || !this.#isServedByUs(gateway))
       return { addresses: [], warnings: [noGateway(ingressClass)] };
@@ -132,6 +136,7 @@ export class IngressReconciler {
     if (routes.length === 0) return { addresses: [], warnings: problems };
     const report = this.#reports.get(key)?.get(objectKey(ingress));
     if (report === undefined) return undefined;
+    // The controller reads no Secrets, so the L7 switches report their problems (`certificateReport`).
     const certificateWarnings = report.secrets.flatMap((secret) => {
       const message = certificateReport(kinds).get(secret);
       return message ? [{ reason: 'InvalidCertificateRef' as const, message }] : [];
@@ -161,7 +166,7 @@ export class IngressReconciler {
       .flatMap(({ backends }) => backends)
       .flatMap((backend): readonly Warning[] => {
         if (backend.kind === 'invalid') return [backend];
-        const message = nameProblemOf(kinds, backend);
+        const message = dnsProblemOf(kinds, backend);
         return message === undefined ? [] : [{ reason: 'EndpointsRefused', message }];
       });
     const unready = new Set(

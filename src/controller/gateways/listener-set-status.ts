@@ -4,8 +4,8 @@ import { isListenerBroken, listenerStatuses, type GatewayStatusInput } from './g
 import { falseCondition, trueCondition, withConditions } from './own-conditions.ts';
 
 /**
- * Begins each message of the condition Accepted. Once the Gateway is gone, nothing else shows that we wrote a
- * ListenerSet's status.
+ * Our name, which begins each message of the condition Accepted. Once the Gateway is gone, nothing else shows that we
+ * wrote a ListenerSet's status.
  */
 const author = 'lvs-operator';
 
@@ -19,6 +19,7 @@ export function listenerSetStatuses(
 ): (set: ListenerSetRecord) => ListenerSetStatus {
   const { gateway, now } = input;
   const statusOf = listenerStatuses(input);
+  // The `origin` of a listener names the ListenerSet that it comes from.
   const bySet = Map.groupBy(input.listeners, ({ listener: { origin } }) => origin && objectKey(origin.set));
   const isRejected = gatewayStatus.conditions.some(
     ({ type, status }) => type === 'Accepted' && status === 'False',
@@ -64,7 +65,7 @@ export function listenerSetStatuses(
 }
 
 /** Returns the status of a ListenerSet whose Gateway does not exist, or undefined if we have never written one. */
-export function withoutParent(set: ListenerSetRecord, now: string): ListenerSetStatus | undefined {
+export function orphanedSetStatus(set: ListenerSetRecord, now: string): ListenerSetStatus | undefined {
   const problem: Problem = {
     reason: 'ParentNotAccepted',
     message: 'its parentRef names no Gateway that exists.',

@@ -13,11 +13,15 @@ export interface ServiceAddress {
 /** Longer Gateway names are truncated, so that RealServer names fit the 253 characters that Kubernetes allows. */
 const maxGatewayNameLength = 90;
 
-/** A Service name cannot contain a dot, so this name never collides with the VirtualService of a Service. */
+/**
+ * Returns the name of a Gateway's VirtualService. A Service name cannot contain a dot, so this name never collides with
+ * the VirtualService of a Service.
+ */
 export function virtualServiceNameOf({ name }: Pick<GatewayRecord, 'name'>): string {
   return `${name.length <= maxGatewayNameLength ? name : `${name.slice(0, maxGatewayNameLength)}x${shortHash(name)}`}.gateway`;
 }
 
+/** Returns `namespace/name` of a Gateway's VirtualService. */
 export function gatewayServiceKeyOf(gateway: ObjectName): ObjectKey {
   return objectKey({ namespace: gateway.namespace, name: virtualServiceNameOf(gateway) });
 }

@@ -46,11 +46,14 @@ type Rejections = ReadonlyMap<string, Problem<'LimitExceeded'>>;
  */
 export class RouteQuotas {
   readonly #options: RouteQuotasOptions;
-  /** Brings the result up to date, and enqueues the Gateways and routes for which it has changed. */
+  /**
+   * Brings the result up to date, and enqueues the Gateways and routes for which it has changed. It computes again only
+   * if something that the last computation has read has changed.
+   */
   readonly refresh: () => void;
   #gateways: ReadonlyMap<ObjectKey, CountedGateway> = new Map();
   /** The routes of each Gateway that are over a quota. */
-  #excess: ReadonlyMap<GatewayRoutes, RoutesOverQuota> = new Map();
+  #overQuotaRoutes: ReadonlyMap<GatewayRoutes, RoutesOverQuota> = new Map();
   #rejections: ReadonlyMap<ObjectKey, Rejections> = new Map();
   /** The namespaces that exceed their own quota, and are served from the unused part of the total quota. */
   #namespacesOverQuota: readonly string[] = [];
@@ -60,10 +63,10 @@ export class RouteQuotas {
     this.refresh = options.reads.share(`${quotasKind} all`, () => this.#compute());
   }
 
-  excessOf(gateway: ObjectKey): RoutesOverQuota | undefined {
+  routesOverQuotaOf(gateway: ObjectKey): RoutesOverQuota | undefined {
     this.refresh();
     const counted = this.#gateways.get(gateway);
-    return counted && this.#excess.get(counted);
+    return counted && this.#overQuotaRoutes.get(counted);
   }
 
   /**
@@ -81,13 +84,13 @@ export class RouteQuotas {
   #compute(): void {
     const gateways = listCounted(this.#options.kinds);
     this.#gateways = new Map(gateways.map((gateway) => [objectKey(gateway), this.#count(gateway)]));
-    this.#excess = findRoutesOverQuota([...this.#gateways.values()], this.#options.quotas);
+    this.#overQuotaRoutes = findRoutesOverQuota([...this.#gateways.values()], this.#options.quotas);
     this.#warnOfNamespacesOverQuota();
     const before = this.#rejections;
     this.#rejections = new Map(
-      [...this.#excess].map(([{ gateway }, excess]) => [
+      [...this.#overQuotaRoutes].map(([{ gateway }, overQuotaRoutes]) => [
         objectKey(gateway),
-        new Map([...excess].map(([route, rejection]) => [routeKey(route), rejection])),
+        new Map([...overQuotaRoutes].map(([route, rejection]) => [routeKey(route), rejection])),
       ]),
     );
     for (const gateway of new Set([...before.keys(), ...this.#rejections.keys()])) {
@@ -99,7 +102,7 @@ export class RouteQuotas {
 
   #warnOfNamespacesOverQuota(): void {
     const { quotas, logger } = this.#options;
-    const overQuota = findNamespacesOverQuota([...this.#gateways.values()], this.#excess, quotas);
+    const overQuota = findNamespacesOverQuota([...this.#gateways.values()], this.#overQuotaRoutes, quotas);
     for (const namespace of overQuota.filter((name) => !this.#namespacesOverQuota.includes(name)))
       logger.warn('a namespace is over its quota; its newest routes are served only while there is room', {
         namespace,
@@ -116,13 +119,13 @@ export class RouteQuotas {
     const { kinds } = this.#options;
     const routes = routesBy(kinds, 'gateway', objectKey(gateway));
     const namespaces = new Set(routes.map(({ namespace }) => namespace));
-    const whole = gatewayWithListenerSets(gateway, kinds);
-    const inputs = [whole, ...routes, ...[...namespaces].map(namespaceLabelLookup(kinds))];
+    const withSetListeners = gatewayWithListenerSets(gateway, kinds);
+    const inputs = [withSetListeners, ...routes, ...[...namespaces].map(namespaceLabelLookup(kinds))];
     const last = this.#gateways.get(objectKey(gateway));
     if (last !== undefined && isSameList(last.inputs, inputs)) return last;
     const listeners = attachedListeners(gateway, kinds);
     const versions = new Set(listeners.flatMap((listener) => listener.routes.map(versionOf)));
-    return { gateway: whole, listeners, inputs, versions };
+    return { gateway: withSetListeners, listeners, inputs, versions };
   }
 }
 

@@ -15,6 +15,7 @@ import { falseCondition, trueCondition, withConditions, type DesiredCondition } 
 /** A parent that is one of our Gateways, with the route's result there. */
 export interface EvaluatedParent {
   readonly parentRef: ParentRef;
+  /** The listeners that the route is attached to, or why it is rejected (`refused`). */
   readonly attachment: Attachment;
   readonly isGatewayRejected: boolean;
   /** Whether the L7 switches see directors instead of the Gateway's clients. */
@@ -52,18 +53,18 @@ export function routeParents(
   const others = parents.filter(
     ({ controllerName, parentRef }) =>
       controllerName !== gatewayControllerName ||
-      undecided.some(({ written }) => isEqualJson(written, parentRef)),
+      undecided.some(({ written: rawParentRef }) => isEqualJson(rawParentRef, parentRef)),
   );
   const ourEntries = evaluated.map((parent): RouteParent => {
     const { parentRef, backends, readiness, shareNote } = parent;
-    const { written } = parentRef;
+    const { written: rawParentRef } = parentRef;
     const stored = parents.find(
-      ({ controllerName, parentRef: known }) =>
-        controllerName === gatewayControllerName && isEqualJson(known, written),
+      ({ controllerName, parentRef: storedRef }) =>
+        controllerName === gatewayControllerName && isEqualJson(storedRef, rawParentRef),
     );
     const rejectedRules = messagesOfRules(route);
     const desired = [
-      withRanges(acceptedCondition(parent, rejectedRules), route, parent),
+      withSourceRangeNotes(acceptedCondition(parent, rejectedRules), route, parent),
       resolvedRefsCondition(backends, shareNote ?? invalidBackendEffects[route.kind], [
         ...readiness.unready,
         ...listAppProtocolWarnings(route.kind, backends),
@@ -82,18 +83,19 @@ export function routeParents(
           )
         : []),
     ];
-    const known = stored?.conditions.filter(({ type }) =>
+    const storedConditions = stored?.conditions.filter(({ type }) =>
       desired.some((desiredCondition) => desiredCondition.type === type),
     );
     return {
-      parentRef: written,
+      parentRef: rawParentRef,
       controllerName: gatewayControllerName,
-      conditions: withConditions(known ?? [], desired, { generation, now }),
+      conditions: withConditions(storedConditions ?? [], desired, { generation, now }),
     };
   });
   return [...others, ...ourEntries];
 }
 
+/** Whether older routes take all clients that this route would get. */
 function isShadowed(parent: EvaluatedParent): boolean {
   return !hasClients(parent) && hasClients({ ...parent, winners: new Map() });
 }
@@ -117,12 +119,14 @@ const invalidBackendEffects = {
 interface RejectedRules {
   /** Why rules are left out, one text for each. */
   readonly messages: readonly string[];
+  /** Whether every rule is left out. */
   readonly isAll: boolean;
 }
 
 function messagesOfRules(route: ServedRoute): RejectedRules {
   const rules = 'rules' in route ? route.rules : [];
   const messages = rules.flatMap((rule) =>
+    // A `closed` rule still matches its requests, and fails them.
     rule.kind === 'unsupported' ? [`${rule.message}${rule.closed ? '. Its requests fail' : ''}.`] : [],
   );
   return { messages, isAll: messages.length > 0 && messages.length === rules.length };
@@ -165,8 +169,8 @@ function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: Rejecte
   );
 }
 
-/** Adds what keeps the allow-list of an accepted route from working. */
-function withRanges(
+/** Adds to the condition Accepted of a route what keeps its source ranges from working. */
+function withSourceRangeNotes(
   accepted: DesiredCondition,
   { kind, sourceRanges }: ServedRoute,
   { isBehindNat, method = 'DR' }: EvaluatedParent,

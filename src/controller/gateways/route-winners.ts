@@ -9,13 +9,13 @@ type Winners = ReadonlyMap<string, ReadonlyMap<string, string>>;
  * Gateway, so each reconcile of the Gateway stores them here, and each route's reconcile reads them for its status.
  */
 export class RouteWinners {
-  readonly #known = new Map<string, Winners>();
+  readonly #winnersByGateway = new Map<string, Winners>();
 
   /** @returns the routes that need another status */
   update(gateway: string, listeners: readonly AttachedListener[]): readonly string[] {
-    const before = this.#known.get(gateway);
+    const before = this.#winnersByGateway.get(gateway);
     const now: Winners = new Map(listeners.map((attached) => [attached.listener.name, winnersAt(attached)]));
-    this.#known.set(gateway, now);
+    this.#winnersByGateway.set(gateway, now);
     const routes = new Set(
       [...(before?.values() ?? []), ...now.values()].flatMap((byRoute) => [...byRoute.keys()]),
     );
@@ -24,15 +24,15 @@ export class RouteWinners {
 
   /** Returns the route that has all clients of this one, by listener name. */
   winnersOver(route: ServedRoute, gateway: string): ReadonlyMap<string, string> {
-    return new Map(listWinners(this.#known.get(gateway), routeKey(route)));
+    return new Map(listWinners(this.#winnersByGateway.get(gateway), routeKey(route)));
   }
 
   forget(gateway: string): void {
-    this.#known.delete(gateway);
+    this.#winnersByGateway.delete(gateway);
   }
 
   isKnown(gateway: string): boolean {
-    return this.#known.has(gateway);
+    return this.#winnersByGateway.has(gateway);
   }
 }
 

@@ -1,6 +1,8 @@
 import type { Backend } from '#gateway';
 
-/** A part of the clients of one listener. */
+/**
+ * A part of the clients of one listener: it goes to a port of a Service (`served`), or its connections are `refused`.
+ */
 export type Share =
   | {
       readonly kind: 'served';
@@ -17,8 +19,8 @@ const maxWeight = 1000;
 
 /**
  * Divides a listener's clients among the backends of its route. The weights of a Service that is listed twice add up.
- * The share of a backend that does not exist, or has no usable server, is rejected instead of redistributed. If there
- * is no other backend, IPVS itself rejects all clients.
+ * The connections of a backend that does not exist, or has no usable server, are refused instead of redistributed. If
+ * there is no other backend, IPVS itself refuses all clients.
  */
 export function sharesOf(
   backends: readonly Backend[],
@@ -35,8 +37,8 @@ export function sharesOf(
     }
     const { port } = backend.port;
     const key = `${namespace}/${name} ${port}`;
-    const known = served.get(key)?.weight ?? 0;
-    served.set(key, { kind: 'served', namespace, service: name, port, weight: known + weight });
+    const earlierWeight = served.get(key)?.weight ?? 0;
+    served.set(key, { kind: 'served', namespace, service: name, port, weight: earlierWeight + weight });
     if (!takesClients(backend)) refusedWeight += weight;
     else if (weight > 0) isAnyServed = true;
   }

@@ -4,8 +4,8 @@ import { maxEditMs } from '#plan';
 
 interface SnatEndInput {
   /** Whether the Gateway asks to keep client addresses. */
-  readonly isAsked: boolean;
-  /** Whether the Gateway's Service already tells the L7 switches that client addresses are kept. */
+  readonly wantsClientIps: boolean;
+  /** Whether the Service in front of the Gateway's L7 switches already tells them that client addresses are kept. */
   readonly isPublished: boolean;
   readonly virtualService: VirtualServiceResource | undefined;
   /** The spec that this VirtualService should have. */
@@ -15,7 +15,7 @@ interface SnatEndInput {
 /**
  * Tells when a Gateway has completed its change from SNAT to a forwarding method that keeps client addresses. Until
  * then, a denylist in the L7 switches would see a director's address and admit everybody. The change counts as complete
- * only `maxEditMs` after it is programmed, because directors keep the old servers that long.
+ * only some seconds (`maxEditMs`) after it is programmed, because directors keep the old servers of an edit that long.
  */
 export class SnatEndTracker {
   readonly #clock: Clock;
@@ -31,10 +31,11 @@ export class SnatEndTracker {
    */
   evaluate(
     gateway: ObjectKey,
-    { isAsked, isPublished, virtualService, wanted }: SnatEndInput,
+    { wantsClientIps, isPublished, virtualService, wanted }: SnatEndInput,
   ): { readonly keepsClients: boolean; readonly waitMs?: number } {
-    if (!isAsked) this.forget(gateway);
-    if (!isAsked || isPublished || virtualService === undefined) return { keepsClients: isAsked };
+    if (!wantsClientIps) this.forget(gateway);
+    if (!wantsClientIps || isPublished || virtualService === undefined)
+      return { keepsClients: wantsClientIps };
     const nowMs = this.#clock.monotonicMs();
     const sinceMs =
       this.#programmedAtMs.get(gateway) ?? (isProgrammed(virtualService, wanted) ? nowMs : undefined);

@@ -37,7 +37,10 @@ import { availableFamilies } from './gateway-addresses.ts';
 
 export { ingressIndexes } from '#gateway';
 
-/** Returns the view of the stores that the translation of a Gateway reads. */
+/**
+ * Returns the view of the stores that the translation of a Gateway reads. `store.part(f)` reads only what `f` selects
+ * of each object (its outline), so that changes of the rest do not wake the reconcile.
+ */
 export function createGatewayLookup(kinds: TrackedKinds): GatewayLookup {
   const { servicePorts, referenceGrants, endpointSlices, realServers, virtualServices } = kinds;
   return {
@@ -69,7 +72,7 @@ export function certificateReport({ certificateReports }: TrackedKinds): Certifi
 }
 
 /** Returns what the L7 switches report about the DNS name of a backend. */
-export function nameProblemOf(kinds: TrackedKinds, backend: Backend): string | undefined {
+export function dnsProblemOf(kinds: TrackedKinds, backend: Backend): string | undefined {
   if (backend.kind !== 'found' || backend.externalName === undefined) return undefined;
   return certificateReport(kinds).get(dnsBackendKey(backend.ref, backend.port.port));
 }
@@ -154,9 +157,9 @@ export function listenerRules({ switchServices }: TrackedKinds): ListenerRules {
 /** The listeners of a Gateway with their routes, before the quotas. */
 export function attachedListeners(gateway: GatewayRecord, kinds: TrackedKinds): readonly AttachedListener[] {
   const routes = routesBy(kinds, 'gateway', objectKey(gateway));
-  const whole = gatewayWithListenerSets(gateway, kinds);
-  const listeners = validateListeners(whole, listenerRules(kinds));
-  return attachRoutes(whole, routes, { listeners, labelsOf: namespaceLabelLookup(kinds) });
+  const withSetListeners = gatewayWithListenerSets(gateway, kinds);
+  const listeners = validateListeners(withSetListeners, listenerRules(kinds));
+  return attachRoutes(withSetListeners, routes, { listeners, labelsOf: namespaceLabelLookup(kinds) });
 }
 
 export function listenerSetsBy(
@@ -207,7 +210,7 @@ export function namespaceLabelLookup({ namespaces }: TrackedKinds) {
 }
 
 /** Whether every kind of the Gateway API has been listed, or is known to be missing. */
-export function areListed(kinds: TrackedKinds): boolean {
+export function areGatewayKindsListed(kinds: TrackedKinds): boolean {
   const { gatewayClasses, gateways, referenceGrants, switchServices, certificateReports } = kinds;
   const { backendTlsPolicies, routeDefinitions } = kinds;
   const switchKinds = [switchServices, certificateReports, backendTlsPolicies, routeDefinitions];

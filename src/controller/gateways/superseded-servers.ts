@@ -54,15 +54,15 @@ export class SupersededServers {
     for (const realServer of old) {
       const { name } = realServer.metadata;
       const successors = mayKeepService(realServer) ? this.#successorsOf(gateway, realServer, desired) : [];
-      if (successors.every((successor) => this.#hasSlices(successor)))
+      if (successors.every((successor) => this.#hasServingEndpoints(successor)))
         readySinceMs.set(name, before?.get(name) ?? nowMs);
-      const left = (readySinceMs.get(name) ?? nowMs) + handOverMs - nowMs;
-      if (successors.length === 0 || left <= 0) {
+      const leftMs = (readySinceMs.get(name) ?? nowMs) + handOverMs - nowMs;
+      if (successors.length === 0 || leftMs <= 0) {
         removable.push(objectKey(realServer.metadata));
         continue;
       }
       kept.push(realServer);
-      waitMs = Math.min(waitMs ?? left, left);
+      waitMs = Math.min(waitMs ?? leftMs, leftMs);
     }
     this.#readySinceMs.set(objectKey(gateway), readySinceMs);
     return { removable, kept, waitMs };
@@ -79,7 +79,7 @@ export class SupersededServers {
     desired: readonly DesiredObject[],
   ): readonly ObjectKey[] {
     const { serviceRef, virtualServiceRef } = old.spec;
-    if (serviceRef === undefined || !this.#hasSlices(objectKey(old.metadata))) return [];
+    if (serviceRef === undefined || !this.#hasServingEndpoints(objectKey(old.metadata))) return [];
     return desired
       .filter(({ type }) => type === realServerType)
       .filter(({ spec }) => (spec as RealServerSpec).virtualServiceRef?.port === virtualServiceRef?.port)
@@ -102,7 +102,7 @@ export class SupersededServers {
     );
   }
 
-  #hasSlices(realServer: ObjectKey): boolean {
+  #hasServingEndpoints(realServer: ObjectKey): boolean {
     return this.#kinds.realServerSlices.store
       .byIndex('realServer', realServer)
       .some(({ spec }) => spec.endpoints.some(({ phase }) => phase === 'Serving'));

@@ -40,7 +40,7 @@ interface PortChecks {
 }
 
 export interface ClosedPorts {
-  /** Why a port accepts no connections. The reason is `Pending` if it has never done so. */
+  /** Why a port accepts no connections. The reason is `DelayedTransition` if it has never done so. */
   readonly closed: ReadonlyMap<number, Problem>;
   /** When to ask again although nothing changes. */
   readonly waitMs: number | undefined;
@@ -71,7 +71,7 @@ export class SwitchPorts {
     const last = this.#gateways.get(key);
     // A new leader takes over the ports that had opened.
     const isNew = last?.uid !== gateway.uid;
-    const known = isNew
+    const firstPassMsByPort = isNew
       ? new Map(this.#portsInStatus(gateway, listeners, 'Programmed').map((port) => [port, -Infinity]))
       : last.ports;
     const wereClosed = isNew ? this.#portsInStatus(gateway, listeners, 'NoResources') : [];
@@ -83,10 +83,10 @@ export class SwitchPorts {
     for (const { listener, problem } of listeners) {
       if (problem !== undefined || !needsSwitch(listener)) continue;
       const { port } = listener;
-      // An open port stays open until a director reports a failure. Only the index of failures is read, so that other
-      // reports do not wake the Gateway.
+      // An open port stays open until a director reports a failure. Only the index of failures (`trouble`) is read, so
+      // that other reports do not wake the Gateway.
       if (
-        known.get(port) === -Infinity &&
+        firstPassMsByPort.get(port) === -Infinity &&
         this.#kinds.directors.store.byIndex('trouble', object).length === 0
       ) {
         ports.set(port, -Infinity);
@@ -94,7 +94,7 @@ export class SwitchPorts {
       }
       const server = objectKey({ namespace: gateway.namespace, name: switchServerNameOf(gateway, listener) });
       const checks = readChecks(this.#kinds, { virtualService, server, port });
-      const sinceMs = known.get(port) ?? (checks.passing.length > 0 ? nowMs : undefined);
+      const sinceMs = firstPassMsByPort.get(port) ?? (checks.passing.length > 0 ? nowMs : undefined);
       const delayMs = checks.isEverywhere ? (deliversToNodes(gateway) ? reloadMs : 0) : slowDirectorWaitMs;
       const leftMs = checks.passing.length > 0 ? (sinceMs ?? nowMs) + delayMs - nowMs : Infinity;
       const isDown = checks.directors > 0 && checks.failing.length === checks.directors;
@@ -159,6 +159,7 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
   // Only its own director serves the address of a node, and it does so during maintenance too.
   const serves = ({ name, isInMaintenance }: LiveDirector, ip: IpAddress): boolean =>
     nodeAddresses.includes(ip) ? nodes.store.get(name)?.addresses.includes(ip) === true : !isInMaintenance;
+  // `isServing`: the node is still a director node. `programmedThrough` is set by the director's first report.
   const live = liveDirectors(directors.store.values(), nodes.store).filter(
     (director) =>
       director.isServing &&
@@ -186,7 +187,7 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
     const withoutServers = (resource === undefined ? [] : statusOfDirector(resource).failingServices).filter(
       ({ up }) => up === 0,
     );
-    const down = withoutServers.filter(
+    const downVipCount = withoutServers.filter(
       (failing) => failing.object === object && failing.service.endsWith(`:${port}`),
     ).length;
     const isCurrent =
@@ -195,7 +196,7 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
       withoutServers.length < maxDirectorListLength &&
       !director.refused.has(object) &&
       versions.every((version) => hasProgrammed(director, 'realServerSlices', version));
-    return { name: director.name, down, isCurrent };
+    return { name: director.name, down: downVipCount, isCurrent };
   });
   return {
     passing: reports.filter(({ isCurrent, down }) => isCurrent && down < vips.length).map(({ name }) => name),

@@ -27,7 +27,7 @@ export interface SwitchServicesOptions {
   readonly quotas: Quotas;
 }
 
-/** The desired state of a Gateway's Service. */
+/** The desired state of the Service through which directors reach a Gateway's L7 switches. */
 export interface DesiredSwitchService {
   /** The Gateway's ports that L7 switches serve. If there are none, it needs no Service. */
   readonly ports: readonly number[];
@@ -203,18 +203,19 @@ export class SwitchServices {
 }
 
 /**
- * Chooses target ports. Existing ones are kept unless another Gateway has them. The search for a new one starts at a
- * hash of the Gateway, so a freed port is unlikely to be reused while directors still send old clients to it.
+ * Chooses the target ports for a Gateway's ports. Existing ones are kept unless another Gateway has them. The search
+ * for a new one starts at a hash of the Gateway, so a freed port is unlikely to be reused while directors still send
+ * old clients to it.
  */
 export function choosePorts(
   gateway: ObjectKey,
   ports: readonly number[],
   {
-    known,
+    known: existing,
     taken,
   }: { readonly known: readonly SwitchPort[]; readonly taken: Pick<ReadonlySet<number>, 'has'> },
 ): readonly SwitchPort[] {
-  const kept = known.filter(({ port, targetPort }) => ports.includes(port) && !taken.has(targetPort));
+  const kept = existing.filter(({ port, targetPort }) => ports.includes(port) && !taken.has(targetPort));
   const used = new Set(kept.map(({ targetPort }) => targetPort));
   return ports.map((port) => {
     const same = kept.find((each) => each.port === port);

@@ -20,6 +20,7 @@ export interface TlsPolicyInput {
   readonly gateways: readonly Pick<GatewayRecord, 'namespace' | 'name'>[];
   /** All policies that may target one of the same Services. */
   readonly policies: readonly BackendTlsPolicyRecord[];
+  /** Returns what the L7 switches report about a ConfigMap with CA certificates. */
   readonly problemOf: ProblemOfCaCertificates;
   /** Looks up a Service by name in the policy's namespace. */
   readonly service: (name: string) => ServicePortsRecord | undefined;
@@ -46,8 +47,8 @@ export function policyAncestors(
     const { group, kind } = gatewayType;
     const ancestorRef = { group, kind, namespace, name };
     const stored = ancestors.find(
-      ({ controllerName, ancestorRef: known }) =>
-        controllerName === gatewayControllerName && isEqualJson(known, ancestorRef),
+      ({ controllerName, ancestorRef: storedRef }) =>
+        controllerName === gatewayControllerName && isEqualJson(storedRef, ancestorRef),
     );
     return {
       ancestorRef,

@@ -6,13 +6,16 @@ import type { AbsentDirector } from '../directors/absent-directors.ts';
 import { hasProgrammed, type LiveDirector, type ProgrammedKind } from '../directors/live-directors.ts';
 import type { ClusterContext, ClusterPart } from '../stores/cluster-view.ts';
 
+/** The input of a decision (a run of `decide`) that concerns all VirtualServices: pools, nodes and directors. */
 export interface DecisionContext extends ClusterContext {
+  /** The nodes that should run a director but have no working one. */
   readonly absent: readonly AbsentDirector[];
 }
 
 /** Whether a change of pools, nodes or other hosts may affect the addresses of any VirtualService. */
-export function affectsAll(before: DecisionContext, after: DecisionContext): boolean {
+export function affectsAllAddresses(before: DecisionContext, after: DecisionContext): boolean {
   const specsOf = ({ addressPools }: ClusterContext) => addressPools.map(({ specOnly }) => specOnly);
+  // Of the namespaces' labels, only one thing counts: which namespaces the selectors of the pools admit.
   const admissionsOf = (context: ClusterContext) =>
     selectorAdmissions(specsOf(context), context.namespaceLabels);
   const factsOf = ({ facts, directors }: ClusterContext) => addNetworkFacts(facts, directors);
@@ -58,10 +61,11 @@ function generalPartOf(director: LiveDirector): object {
     addressesInUse: _e,
     ...rest
   } = director;
+  // The maps have their entries by object or address.
   const isGeneral = ([, value]: readonly [string, unknown]): boolean => !(value instanceof Map);
   return {
     ...Object.fromEntries(Object.entries(rest).filter(isGeneral)),
-    areRolesCut: rest.roles?.size === maxAddressRoles,
+    areRolesTruncated: rest.roles?.size === maxAddressRoles,
   };
 }
 

@@ -19,7 +19,7 @@ export interface Scope {
   readonly addresses: ReadonlySet<IpAddress>;
 }
 
-interface Decided {
+interface LastDecisions {
   /** The specs of the VirtualAddress objects, which record who holds each address. */
   readonly records: AddressRecords;
   /** What each VirtualService had at its last decision. */
@@ -34,7 +34,7 @@ interface Decided {
 export function findScope(
   parts: readonly ClusterPart[],
   cluster: ClusterLookup,
-  { records, footprints }: Decided,
+  { records, footprints }: LastDecisions,
 ): Scope {
   const services = new Map<ObjectKey, ServiceObjects>();
   const addresses = new Set<IpAddress>();
@@ -57,6 +57,7 @@ export function findScope(
   for (const key of keys) {
     const objects = cluster.objectsOf(key);
     const footprint = footprints.get(key);
+    // A deleted service is in the scope too, and its footprint says which addresses it had.
     services.set(key, objects);
     for (const ip of [...(footprint?.addresses ?? []), ...wantedAddresses(objects)]) addAddress(ip);
     for (const ip of serverAddresses(objects)) if (records[ip] !== undefined) addAddress(ip);
@@ -79,7 +80,7 @@ export function findScope(
  * Returns the input of `decide` for a scope.
  * @param records the decided records of the whole cluster
  */
-export function viewOf(
+export function viewOfScope(
   { services, addresses }: Scope,
   cluster: ClusterLookup,
   records: AddressRecords,
@@ -92,6 +93,7 @@ export function viewOf(
     realServerSlices: all.flatMap(({ slices }) => slices),
     addressOwners: all.flatMap(({ owner }) => owner ?? []),
     virtualAddresses: pickEntries(addresses, (ip) => cluster.recordOf(ip)),
+    // The addresses that are taken, but lie outside the scope.
     otherAddresses: { has: (ip) => records[ip] !== undefined && !addresses.has(ip as IpAddress) },
   };
 }

@@ -71,7 +71,11 @@ export function namespaceOf(key: ObjectKey): string {
   return parseObjectKey(key).namespace ?? '';
 }
 
-/** @param assignment the present addresses and ports, which stay in force if the spec is rejected */
+/**
+ * Estimates how large a VirtualService is in IPVS. Its Service or Gateway (`owner`) may ask for further addresses in
+ * another load balancer's annotation (`hinted`).
+ * @param assignment the present addresses and ports, which stay in force if the spec is rejected
+ */
 export function tableSizeOf(
   { virtualService, realServers, slices, owner }: ServiceObjects,
   assignment: Assignment | undefined,
@@ -90,6 +94,10 @@ export function tableSizeOf(
   return { services, entries: services * servers };
 }
 
+/**
+ * Whether the service may share an address with others of its namespace, by a key in its spec or in an annotation of
+ * its Service or Gateway.
+ */
 export function hasSharingKey({ virtualService, owner }: ServiceObjects): boolean {
   const { addresses = [] } = virtualService?.specOnly.spec ?? {};
   return owner?.sharingKey !== undefined || addresses.some(({ sharedAs }) => sharedAs !== undefined);

@@ -5,10 +5,10 @@ import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { annotationKey, splitList } from './annotations.ts';
 
 /**
- * Reports annotations of other load balancers that ask for something else than a Service or Gateway has.
+ * Reports annotations of other load balancers ("hints") that ask for something else than a Service or Gateway has.
  * @param granted the addresses of its VirtualService
  */
-export function ignoredHints(
+export function warnOfIgnoredHints(
   kind: 'Service' | 'Gateway',
   owner: ServiceRecord | GatewayRecord,
   granted: readonly IpAddress[],
@@ -32,6 +32,7 @@ export function ignoredHints(
   };
   const contains = (candidate: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
     granted.some((ip) => candidate?.spec.addresses.some((range) => isInIpRange(ip, range)) === true);
+  // `poolOutline` leaves out the status of a pool, so that a change of it does not wake this reconcile.
   const all = pools.part(poolOutline);
   // An address that is in no pool any more has its own warning. It may well have come from the pool in the annotation,
   // so it is not reported here.
@@ -56,8 +57,12 @@ function lacksFamily({ key }: AddressHint, lacking: readonly string[]): Problem 
   };
 }
 
-/** Reports addresses that clients know and that a new status no longer has. */
-export function lostAddresses(
+/**
+ * Reports addresses that clients know and that a new status no longer has. `known` are the addresses in the stored
+ * status of the Service or Gateway, and `next` those in the new one.
+ * @param granted the addresses of its VirtualService
+ */
+export function warnOfLostAddresses(
   kind: 'Service' | 'Gateway',
   { known, next }: Readonly<Record<'known' | 'next', readonly string[]>>,
   granted: readonly IpAddress[],
@@ -65,8 +70,8 @@ export function lostAddresses(
   const kept = new Set([...granted, ...next]);
   const lost = known.filter((address) => !kept.has(address));
   if (lost.length === 0) return [];
-  const now = granted.length === 0 ? 'no address' : granted.join(', ');
-  const message = `The ${kind} no longer has ${lost.join(', ')}. It now has ${now}; update what refers to it.`;
+  const currentText = granted.length === 0 ? 'no address' : granted.join(', ');
+  const message = `The ${kind} no longer has ${lost.join(', ')}. It now has ${currentText}; update what refers to it.`;
   return [{ reason: 'AddressLost', message }];
 }
 

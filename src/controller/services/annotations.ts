@@ -87,11 +87,11 @@ export function describeField(field: string | number, kind: AnnotatedKind): stri
  * Our annotations that get only a warning on a kind that does not support them. Any other unknown annotation is an
  * error, because it could be meant to keep clients out, or to pin an address.
  */
-const harmless = ['address-families', 'ip-mode', 'drain', 'director', 'weight'];
+const harmlessAnnotations = ['address-families', 'ip-mode', 'drain', 'director', 'weight'];
 
 export function unknownAnnotations({ annotations }: Annotated, kind: AnnotatedKind): Problem[] {
   const names = namesOf(kind);
-  const known: ReadonlySet<string> = new Set([...names, ...harmless].map(annotationKey));
+  const known: ReadonlySet<string> = new Set([...names, ...harmlessAnnotations].map(annotationKey));
   return Object.keys(annotations)
     .filter((key) => key.startsWith(annotationKey('')) && !known.has(key))
     .map((key) => ({
@@ -107,7 +107,7 @@ export function addressesOf({ addresses }: Annotations): readonly string[] | und
 }
 
 /** Whether each of some addresses is in a list, in any spelling. */
-export function isAmong(some: readonly string[], all: readonly string[]): boolean {
+export function areAddressesAmong(some: readonly string[], all: readonly string[]): boolean {
   const known = new Set(all.map(canonical));
   return some.every((text) => known.has(canonical(text)));
 }
@@ -141,7 +141,7 @@ export function warnOfWrongKindAnnotations(
   { name, annotations }: Annotated & { readonly name: string },
   kind: AnnotatedKind,
 ): readonly Problem[] {
-  const keys = harmless.map(annotationKey);
+  const keys = harmlessAnnotations.map(annotationKey);
   const found = Object.entries(annotations).filter(([key]) => keys.includes(key));
   return listAnnotationWarnings(kind, { name, annotations: Object.fromEntries(found) });
 }

@@ -8,10 +8,11 @@ const nodeNameOf = ({ nodeName }: PodRecord) => ({ nodeName });
  * Reports a Service with `externalTrafficPolicy: Local` whose directors run Cilium without kube-proxy. Cilium takes the
  * packets of a VIP with `ipMode: VIP` at the network device, and knows only the pods of its own node for them.
  */
-export function takenByCilium(
+export function warnOfCilium(
   { externalTrafficPolicy, hasCiliumNodes }: ServiceRecord,
   { pods, nodes }: Pick<TrackedKinds, 'pods' | 'nodes'>,
 ): readonly Problem[] {
+  // `hasCiliumNodes`: the Service has the annotation that limits Cilium to some nodes.
   if (externalTrafficPolicy !== 'Local' || hasCiliumNodes === true) return [];
   const listNodes = (key: string, value: string): readonly string[] =>
     pods.store

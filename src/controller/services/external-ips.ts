@@ -9,7 +9,7 @@ type Services = Pick<ReadableStore<ServicePortsRecord, 'externalIp'>, 'byIndex'>
  * (CVE-2020-8554).
  * @param ownServiceKey `namespace/name` of the Service that has the addresses, unless a Gateway has them
  */
-export function capturedAddresses(
+export function warnOfCapturedAddresses(
   addresses: readonly string[],
   services: Services,
   ownServiceKey?: string,

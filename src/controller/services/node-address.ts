@@ -31,7 +31,9 @@ export function readPools(namespace: string, { addressPools, namespaces }: Track
 }
 
 /**
- * Whether a Service or Gateway has or will get the address of a node, in the order of `chooseFirstAddresses`.
+ * Whether a Service or Gateway has or will get the address of a node. It tries the sources of an address in the same
+ * order as `chooseFirstAddresses`.
+ * @param named the addresses in its spec or in our annotation
  * @param known its present addresses, or those before a backup
  */
 export function getsNodeAddress(
@@ -48,6 +50,7 @@ export function getsNodeAddress(
     pools.nodeAddresses.some((nodeAddress) => nodeAddress === ip);
   if (named.length > 0 || pools.nodeAddresses.length === 0) return parse(named).some(isOfNode);
   const pool = readAnnotations(owner)['address-pool'];
+  // `hints` has what the annotations of other load balancers ask for.
   const preferred = parse([...known, ...(splitList(owner.hints.addresses?.value) ?? [])])
     .filter((ip) => isOfNode(ip) || !kinds || !isNodeAddress(ip, kinds))
     .filter((ip) => pool === undefined || pools.get(pool)?.addresses.has(ip));

@@ -1,10 +1,10 @@
 /** Nodes are probed every second, because packets sent to a node without ready pods are lost. */
-const nodeCheckPace = { intervalSeconds: 1, timeoutSeconds: 1 };
+const nodeCheckTiming = { intervalSeconds: 1, timeoutSeconds: 1 };
 
 /**
  * Returns the health check that probes whether a node has ready pods of a Service.
  * @param port `healthCheckNodePort`, or undefined if it is not known yet
  */
 export function nodeCheck(port: number | undefined): object {
-  return port === undefined ? { none: {} } : { http: { path: '/healthz' }, port, ...nodeCheckPace };
+  return port === undefined ? { none: {} } : { http: { path: '/healthz' }, port, ...nodeCheckTiming };
 }

@@ -66,7 +66,10 @@ export class OwnedObjects {
     this.#options = options;
   }
 
-  /** @returns the desired objects that collide by name with a user's object */
+  /**
+   * Returns the desired objects whose name a user's object has already. With `adoptsOrphans`, an object without an
+   * owner is no collision, because it will be taken over.
+   */
   async findForeign<T extends Pick<DesiredObject, 'type' | 'name'>>(
     { namespace, adoptsOrphans = false }: Pick<Owner, 'namespace'> & { readonly adoptsOrphans?: boolean },
     desired: readonly T[],
@@ -133,8 +136,8 @@ export class OwnedObjects {
       });
     // An apply keeps fields that others have added.
     const isUpToDate = isEqualJson(parseSpec(type, stored), spec);
-    const whole = isUpToDate ? stored : await client.update(type, { ...stored, spec: written }, { signal });
-    this.#written.set(idOf(owner, desired), { uid, spec, version: whole.metadata.resourceVersion ?? '0' });
+    const updated = isUpToDate ? stored : await client.update(type, { ...stored, spec: written }, { signal });
+    this.#written.set(idOf(owner, desired), { uid, spec, version: updated.metadata.resourceVersion ?? '0' });
   }
 
   /**
@@ -158,19 +161,20 @@ export class OwnedObjects {
 
   /**
    * Applies an owner's source ranges to its VirtualService, for when the rest of the spec cannot be written.
+   * @returns the ranges in force, or undefined if the owner has no ranges or no VirtualService
    * @throws KubeError LVS_KUBE_CONFLICT when the store is behind
    */
   async applySourceRanges(
     { namespace, uid }: Owner,
     name: string,
-    written: readonly string[],
+    sourceRanges: readonly string[],
     signal: AbortSignal,
   ): Promise<EnforcedRanges | undefined> {
     const { client, fieldManager, kinds } = this.#options;
     const entry = kinds.virtualServices.store.entry(objectKey({ namespace, name }));
     if (entry?.object.metadata.controller?.uid !== uid) return undefined;
     const { resourceVersion, object } = entry;
-    const enforced = enforcedRanges(written, object.spec);
+    const enforced = enforcedRanges(sourceRanges, object.spec);
     if (enforced === undefined || isEqualJson(enforced.ranges, object.spec.sourceRanges.map(formatCidr)))
       return enforced;
     const patch = { metadata: { resourceVersion }, spec: { sourceRanges: enforced.ranges } };

@@ -4,7 +4,7 @@ import { formatFieldPath, type BalancingPolicyResource, type FieldPath } from '#
 export interface AppliedPolicy {
   /** Fields of the VirtualService. */
   readonly fields: BalancingPolicyResource['spec'];
-  /** The settings of L7 switches, which no VirtualService has. */
+  /** The policy's `requests`: the settings for HTTP requests, which L7 switches apply and no VirtualService has. */
   readonly requests?: BalancingPolicyResource['spec']['requests'];
   /** Names the policy that a field comes from, for messages. */
   sourceOf(field: string): string | undefined;

@@ -9,8 +9,9 @@ const resolved = { reason: 'Resolved', prefix: 'This no longer applies: ' } as c
 
 export interface Warning extends Problem {
   /**
-   * How long the problem must last before it is recorded. Such a problem is identified by its reason alone, so its
-   * message may change meanwhile. `Repeat` is for a problem that gets its first event elsewhere.
+   * How long the problem must last before it is recorded, in milliseconds. Such a problem is identified by its reason
+   * alone, so its message may change meanwhile. `Repeat` is for a problem that gets its first event elsewhere, so that
+   * only the repetitions are recorded here.
    */
   readonly after?: number | 'Repeat';
 }
@@ -26,13 +27,16 @@ interface Schedule {
 export class RepeatedWarnings {
   readonly #recorder: Pick<EventRecorder, 'record'>;
   readonly #clock: Clock;
-  readonly #recordsEnds: boolean;
+  readonly #recordsResolved: boolean;
   /** The problems of each object. Losing this is harmless. */
   readonly #due = new Map<ObjectKey, ReadonlyMap<string, Schedule>>();
 
-  /** @param options.recordsEnds for a kind without conditions, where nothing else shows that a problem has ended */
+  /**
+   * @param options.recordsEnds whether to record an event when a problem ends. It is for a kind without conditions,
+   * where nothing else shows that.
+   */
   constructor(recorder: Pick<EventRecorder, 'record'>, clock: Clock, { recordsEnds = false } = {}) {
-    this.#recordsEnds = recordsEnds;
+    this.#recordsResolved = recordsEnds;
     this.#recorder = recorder;
     this.#clock = clock;
   }
@@ -52,7 +56,7 @@ export class RepeatedWarnings {
         this.#recorder.record({ regarding, type: 'Warning', reason, action: 'Serve', note });
     }
     for (const [id, { note }] of last ?? [])
-      if (this.#recordsEnds && note !== undefined && !due.has(id) && id.startsWith(`${regarding.uid} `)) {
+      if (this.#recordsResolved && note !== undefined && !due.has(id) && id.startsWith(`${regarding.uid} `)) {
         const { reason, prefix } = resolved;
         this.#recorder.record({ regarding, type: 'Normal', reason, action: 'Serve', note: prefix + note });
       }

@@ -16,7 +16,7 @@ import {
   readAnnotations,
   describeAnnotation,
   describeField,
-  isAmong,
+  areAddressesAmong,
   unknownAnnotations,
   type Annotations,
 } from './annotations.ts';
@@ -49,6 +49,7 @@ export function warnOfMissingClass(service: ServiceRecord): readonly Problem[] {
   return [{ reason: 'AnnotationMisplaced', message }];
 }
 
+/** The objects that serve a Service, or why the Service is rejected (`refused`). */
 export type DesiredServiceObjects =
   | { readonly kind: 'served'; readonly objects: readonly DesiredObject[] }
   | { readonly kind: 'refused'; readonly problems: readonly Problem[] };
@@ -101,6 +102,7 @@ export function usesNodeAddress(
   service: ServiceRecord,
   lookup: Parameters<typeof getsNodeAddress>[2],
 ): boolean {
+  // `hints.assigned` are the addresses that the controller has recorded on the Service, which survive a backup.
   const known = [...service.hints.assignedAddresses, ...service.ingress.flatMap(({ ip }) => ip ?? [])];
   const requests = { named: desiredAddresses(service), known, families: service.ipFamilies };
   return getsNodeAddress(service, requests, lookup);
@@ -166,15 +168,18 @@ function addressFields(service: ServiceRecord, annotations: Annotations): object
     : chosen;
 }
 
-/** `loadBalancerIP` can name only one family, so a Service keeps an address that it has of the other. It gains none. */
+/**
+ * Returns the IP families in which a Service with `loadBalancerIP` keeps its present address. That field can name only
+ * one family, so the Service keeps an address of the other family if it has one, but gains none.
+ */
 function keptFamilies(service: ServiceRecord): readonly IpFamily[] {
   const { loadBalancerIP = '', ipFamilies, ingress, hints } = service;
   const named = tryParseIpAddress(loadBalancerIP);
   if (named === undefined || readAnnotations(service).addresses !== undefined) return [];
-  const had = [...hints.assignedAddresses, ...ingress.map(({ ip = '' }) => ip)]
+  const currentFamilies = [...hints.assignedAddresses, ...ingress.map(({ ip = '' }) => ip)]
     .flatMap((text) => tryParseIpAddress(text) ?? [])
     .map(ipFamily);
-  return ipFamilies.filter((family) => family !== ipFamily(named) && had.includes(family));
+  return ipFamilies.filter((family) => family !== ipFamily(named) && currentFamilies.includes(family));
 }
 
 /** Returns the addresses that the user specified, as written. */
@@ -218,7 +223,7 @@ function denyListProblems({ denyListAnnotation: key, sourceRanges }: ServiceReco
 function addressProblems(service: ServiceRecord): Problem[] {
   const { loadBalancerIP, ipFamilies, ipFamilyPolicy } = service;
   const key = annotationKey('addresses');
-  if (loadBalancerIP !== undefined && !isAmong([loadBalancerIP], desiredAddresses(service)))
+  if (loadBalancerIP !== undefined && !areAddressesAmong([loadBalancerIP], desiredAddresses(service)))
     return [
       {
         reason: 'AddressNamedTwice',

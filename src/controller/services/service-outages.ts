@@ -37,25 +37,27 @@ export function outagesOf(
   const { conditions, counts } = storedStatus(virtualService).status;
   const failed = (type: string) =>
     conditions.find((condition) => condition.type === type && condition.status === 'False');
-  const address = failed('AddressAssigned');
+  const addressFailure = failed('AddressAssigned');
   // Without an address, directors and pods do not matter yet.
-  if (address !== undefined) return [{ ...address, isQuiet: address.reason !== 'AddressNotStored' }];
-  const programmed = failed('Programmed');
-  const servers = hasWorkingPort(conditions) ? undefined : failed('RealServersAvailable');
-  const clients = failed('ClientsServed');
-  const isOutage = clients !== undefined && blocksReady(clients, conditions);
+  if (addressFailure !== undefined)
+    return [{ ...addressFailure, isQuiet: addressFailure.reason !== 'AddressNotStored' }];
+  const programmingFailure = failed('Programmed');
+  // While one port works, failing servers are no outage.
+  const serverFailure = hasWorkingPort(conditions) ? undefined : failed('RealServersAvailable');
+  const clientFailure = failed('ClientsServed');
+  const isOutage = clientFailure !== undefined && blocksReady(clientFailure, conditions);
   return [
-    ...(programmed === undefined
+    ...(programmingFailure === undefined
       ? []
-      : directorOutages(programmed, (counts?.programmed ?? 0) > 0, isStalled(conditions))),
-    ...(servers === undefined
+      : directorOutages(programmingFailure, (counts?.programmed ?? 0) > 0, isStalled(conditions))),
+    ...(serverFailure === undefined
       ? []
       : [
           (counts?.serving ?? 0) > 0
-            ? { reason: servers.reason, message: servers.message, isQuiet: false }
-            : endpointOutage(servers, service, realServer),
+            ? { reason: serverFailure.reason, message: serverFailure.message, isQuiet: false }
+            : endpointOutage(serverFailure, service, realServer),
         ]),
-    ...(isOutage ? [{ reason: clients.reason, message: clients.message, isQuiet: true }] : []),
+    ...(isOutage ? [{ reason: clientFailure.reason, message: clientFailure.message, isQuiet: true }] : []),
   ];
 }
 

@@ -35,10 +35,10 @@ import { nodeOf, statusOfDirector } from '../directors/live-directors.ts';
 import { endpointsRefused } from '../status/real-server-status.ts';
 import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
 import { sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
-import { ignoredHints, lostAddresses } from './address-warnings.ts';
+import { warnOfIgnoredHints, warnOfLostAddresses } from './address-warnings.ts';
 import { readAnnotations, describeAnnotation, warnOfWrongKindAnnotations } from './annotations.ts';
-import { takenByCilium } from './cilium.ts';
-import { capturedAddresses } from './external-ips.ts';
+import { warnOfCilium } from './cilium.ts';
+import { warnOfCapturedAddresses } from './external-ips.ts';
 import { isNodeAddress, readPools } from './node-address.ts';
 import {
   catchRejection,
@@ -58,7 +58,7 @@ import {
 } from './service-objects.ts';
 import { outagesOf } from './service-outages.ts';
 import { serviceStatus, ingressToHandBack, type ServiceStatus } from './service-status.ts';
-import { closedAddresses, invalidRangesProblem, needsRangesOnNodes } from './source-ranges.ts';
+import { warnOfClosedAddresses, invalidRangesProblem, needsRangesOnNodes } from './source-ranges.ts';
 
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
   readonly kinds: TrackedKinds;
@@ -76,6 +76,7 @@ const ownedTypes = [virtualServiceType, realServerType];
 /** Directors go on serving an address that returns to MetalLB for this long, while kube-proxy writes its rules. */
 const handBackMs = 3000;
 
+/** Whether a Service came from MetalLB and has no class, so that MetalLB serves it again when we stop. */
 const returnsToMetalLB = ({ hints, loadBalancerClass }: ServiceRecord): boolean =>
   hints.isFromMetalLB && loadBalancerClass === undefined;
 /** Whether a director pod runs `cleanup`, which it does during an uninstall. */
@@ -165,6 +166,8 @@ export class ServiceReconciler {
     const isDecided = cannotBeCreated || virtualService?.status !== undefined;
     if (virtualService !== undefined) this.#served.set(key, service.uid);
     const granted = virtualService ? storedStatus(virtualService).status.addresses.map(({ ip }) => ip) : [];
+    // `hints.assigned` are the addresses that we have recorded in an annotation of the Service, so that they survive a
+    // backup.
     const assigned = granted.length > 0 ? granted : service.hints.assignedAddresses;
     const status = serviceStatus(service, {
       problems,
@@ -184,23 +187,26 @@ export class ServiceReconciler {
       await this.#write(entry, status, assigned, signal);
     const accepted = status.conditions.find(({ type }) => type === acceptedCondition);
     const isRejected = problems.length === 0 && accepted?.status === 'False';
-    const known = service.ingress.flatMap(({ ip }) => ip ?? []);
+    const publishedIps = service.ingress.flatMap(({ ip }) => ip ?? []);
     const next = status.loadBalancer.ingress.flatMap(({ ip }) => ip ?? []);
     const result = this.#warnings.update(referTo(service), [
       ...problems,
-      // The rejection of a VirtualService has its own event.
+      // The rejection of a VirtualService has its own first event, so it is only repeated here.
       ...(isRejected ? [{ ...accepted, after: 'Repeat' as const }] : []),
       ...outages.flatMap((outage) => (outage.isQuiet ? [] : [{ after: outageDelayMs, ...outage }])),
       ...this.#hazardsOf(service),
       ...warnOfWrongKindAnnotations(service, 'Service'),
-      ...ignoredHints('Service', service, granted, kinds.addressPools.store),
-      ...lostAddresses('Service', { known, next }, granted),
+      ...warnOfIgnoredHints('Service', service, granted, kinds.addressPools.store),
+      ...warnOfLostAddresses('Service', { known: publishedIps, next }, granted),
     ]);
     if (rejection !== undefined) throw rejection;
     return result;
   }
 
-  /** Before 0.3.0, a director does not get its clients past kube-proxy's firewall for `ipMode: VIP`. */
+  /**
+   * Whether a director is older than 0.3.0. Such a director does not get its clients past the firewall that kube-proxy
+   * sets up for source ranges with `ipMode: VIP`.
+   */
   #hasOldDirector(): boolean {
     const { directors, nodes } = this.#options.kinds;
     return ['0.1', '0.2']
@@ -239,10 +245,10 @@ export class ServiceReconciler {
     const addresses = service.ingress.flatMap(({ ip }) => ip ?? []);
     return [
       ...this.#rejectedEndpoints(key),
-      ...closedAddresses(service),
-      ...(this.#isLocalOnNode(service) ? [] : takenByCilium(service, this.#options.kinds)),
+      ...warnOfClosedAddresses(service),
+      ...(this.#isLocalOnNode(service) ? [] : warnOfCilium(service, this.#options.kinds)),
       ...warnOfPortConflicts(service, virtualAddresses.store),
-      ...capturedAddresses(addresses, servicePorts.store, key),
+      ...warnOfCapturedAddresses(addresses, servicePorts.store, key),
     ];
   }
 
@@ -253,6 +259,7 @@ export class ServiceReconciler {
    */
   #areSlicesBehind({ namespace, name, hasSelector, ports }: ServiceRecord): boolean {
     const names = new Set(ports.map((port) => port.name ?? ''));
+    // `followsService` means that Kubernetes manages the slice from the Service's selector.
     const slices = this.#options.kinds.endpointSlices.store
       .part(sliceOutline)
       .byIndex('service', objectKey({ namespace, name }));
@@ -273,6 +280,7 @@ export class ServiceReconciler {
     const rejection = isOwned ? whyAllEndpointsRejected(realServer) : undefined;
     if (rejection !== undefined) return [{ reason: endpointsRefused, message: rejection }];
     const object = `RealServer ${key}`;
+    // The index `trouble` has the directors that report a failure or a rejection for the object.
     const [message] = directors.store
       .byIndex('trouble', object)
       .flatMap((director) =>
@@ -283,6 +291,7 @@ export class ServiceReconciler {
     return message === undefined ? [] : [{ reason: 'PodsNotServed', message }];
   }
 
+  /** Whether a Service has `externalTrafficPolicy: Local` and has or will get the address of a node. */
   #isLocalOnNode(service: ServiceRecord): boolean {
     const { kinds } = this.#options;
     return (

@@ -104,7 +104,8 @@ export function ingressToHandBack({
 
 /**
  * Returns the addresses for a Service whose VirtualService has none. It keeps an address that it came with, because
- * clients know it. Addresses that we assigned are removed.
+ * clients know it. Addresses that we assigned (`hints.assigned`) are removed, unless the VirtualService is rejected
+ * because the Service must not be renumbered (`addressNotKept`).
  */
 function unservedIngress(
   { ingress, hints }: Pick<ServiceRecord, 'ingress' | 'hints'>,
@@ -172,7 +173,7 @@ function ingressOf(
     .toSorted((a, b) => ipFamilies.indexOf(ipFamily(a.ip)) - ipFamilies.indexOf(ipFamily(b.ip)))
     .map(({ ip }) => {
       const mode = published.find((entry) => entry.ip === ip)?.ipMode;
-      const kept = isInForce && (isProgrammed || mode !== 'VIP') ? undefined : mode;
-      return { ip, ipMode: kept ?? (isToNodes || hasRangesOnNodes ? 'VIP' : 'Proxy') };
+      const keptMode = isInForce && (isProgrammed || mode !== 'VIP') ? undefined : mode;
+      return { ip, ipMode: keptMode ?? (isToNodes || hasRangesOnNodes ? 'VIP' : 'Proxy') };
     });
 }

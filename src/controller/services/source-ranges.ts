@@ -14,15 +14,15 @@ const allClients = { IPv4: '0.0.0.0/0', IPv6: '::/0' } as const;
  * A family without a range admits no client.
  */
 export function canonicalRanges(
-  written: readonly string[],
+  userRanges: readonly string[],
   families: readonly IpFamily[],
 ): readonly string[] {
-  const ranges = written.flatMap((range) => {
+  const ranges = userRanges.flatMap((range) => {
     const [network] = readNetworks([range]);
     if (network === undefined) return [range];
     return families.includes(ipFamily(network.address)) ? [formatCidr(network)] : [];
   });
-  const closed = families.filter((family) => isClosed(family, written));
+  const closed = families.filter((family) => isClosed(family, userRanges));
   return [...new Set([...ranges, ...closed.map((family) => noClient[family])])];
 }
 
@@ -32,6 +32,7 @@ export function canonicalRanges(
  */
 export function needsRangesOnNodes(service: ServiceRecord): boolean {
   return (
+    // `hasLegacyRanges`: the ranges come from an annotation instead of the spec.
     service.hasLegacyRanges !== true &&
     readNetworks(service.sourceRanges).some(({ prefixLength }) => prefixLength > 0) &&
     readAnnotations(service)['ip-mode'] !== 'Proxy'
@@ -40,7 +41,7 @@ export function needsRangesOnNodes(service: ServiceRecord): boolean {
 
 export interface EnforcedRanges {
   readonly ranges: readonly string[];
-  /** Whether they admit no client, because the written ones cannot be served. */
+  /** Whether they admit no client, because the ranges that the user wrote cannot be served. */
   readonly isClosed: boolean;
 }
 
@@ -50,12 +51,12 @@ export interface EnforcedRanges {
  * may be part of the mistake.
  */
 export function enforcedRanges(
-  written: readonly string[],
+  userRanges: readonly string[],
   stored: VirtualServiceSpec,
 ): EnforcedRanges | undefined {
-  if (written.length === 0) return undefined;
+  if (userRanges.length === 0) return undefined;
   const families = [...new Set(requestedAddresses(stored).map(({ family }) => family))];
-  const ranges = canonicalRanges(written, families);
+  const ranges = canonicalRanges(userRanges, families);
   return ranges.length <= maxSourceRanges && readNetworks(ranges).length === ranges.length
     ? { ranges, isClosed: false }
     : { ranges: families.map((family) => noClient[family]), isClosed: true };
@@ -67,8 +68,8 @@ export const invalidRangesProblem: Problem = {
   message: 'All new clients are refused until the source ranges are valid.',
 };
 
-/** The addresses of a Service that admit no client, which its author may not have meant. */
-export function closedAddresses({ ingress, sourceRanges }: ServiceRecord): readonly Problem[] {
+/** Reports the addresses of a Service that admit no client, which its author may not have meant. */
+export function warnOfClosedAddresses({ ingress, sourceRanges }: ServiceRecord): readonly Problem[] {
   return ingress
     .flatMap(({ ip = '' }) => tryParseIpAddress(ip) ?? [])
     .filter((ip) => isClosed(ipFamily(ip), sourceRanges))
@@ -81,6 +82,8 @@ export function closedAddresses({ ingress, sourceRanges }: ServiceRecord): reado
     });
 }
 
-function isClosed(family: IpFamily, written: readonly string[]): boolean {
-  return written.length > 0 && readNetworks(written).every(({ address }) => ipFamily(address) !== family);
+function isClosed(family: IpFamily, userRanges: readonly string[]): boolean {
+  return (
+    userRanges.length > 0 && readNetworks(userRanges).every(({ address }) => ipFamily(address) !== family)
+  );
 }

@@ -17,6 +17,7 @@ export function recordAddressChanges(
   view: Pick<ClusterView, 'virtualServices' | 'virtualAddresses' | 'directors' | 'facts'>,
   { last, next }: { readonly last: Decisions | undefined; readonly next: Decisions },
 ): void {
+  // These are addresses that another host on the network uses, so that no director can serve them.
   const { unservableAddresses: unservable = [] } = addNetworkFacts(view.facts, view.directors);
   for (const { entry } of view.virtualServices) {
     const { key, uid, object } = entry;
@@ -24,15 +25,15 @@ export function recordAddressChanges(
     const before = last === undefined ? storedDecision(object, uid) : last.virtualServices.get(key);
     if (before?.uid !== after?.uid || before?.assignment === after?.assignment) continue;
     // A status that a user has written may list any address, so it is checked against the VirtualAddress objects.
-    const had = listAddresses(before?.assignment).filter(
+    const previousIps = listAddresses(before?.assignment).filter(
       (ip) =>
         last !== undefined ||
         view.virtualAddresses.get(ip)?.holders.some((holder) => objectKey(holder) === key) === true,
     );
-    const has = listAddresses(after?.assignment);
-    const lost = had.filter((ip) => !has.includes(ip));
-    const gained = has.filter((ip) => !had.includes(ip));
-    if (had.length === 0 || lost.length + gained.length === 0) continue;
+    const nextIps = listAddresses(after?.assignment);
+    const lost = previousIps.filter((ip) => !nextIps.includes(ip));
+    const gained = nextIps.filter((ip) => !previousIps.includes(ip));
+    if (previousIps.length === 0 || lost.length + gained.length === 0) continue;
     const isOfAnotherHost =
       before?.generation === after?.generation && lost.some((ip) => unservable.includes(ip));
     const { name, namespace } = object.metadata;

@@ -13,6 +13,7 @@ import { uninstalled } from './uninstalled.ts';
 const maxListedOutsidePool = 20;
 
 /**
+ * Computes the status of an AddressPool.
  * @param now RFC 3339, for conditions that change
  * @param isWithdrawn whether lvs-operator is being uninstalled
  */
@@ -34,6 +35,7 @@ export function addressPoolStatus(
   const conditions = mergeConditions(stored.conditions, desired, now);
   return {
     ...observed,
+    // Adds Reconciling or Stalled if the pool is not Ready.
     conditions: withProgressCondition(conditions, findBlocker(conditions), {
       stored: stored.conditions,
       now,
@@ -54,6 +56,7 @@ function addressPoolConditions(
     type: 'Ready',
     ...(isWithdrawn ? uninstalled : { status: 'True', reason: 'Ready', message: 'The pool is active.' }),
   };
+  // `outside` has the addresses from this pool that their VirtualServices keep, although no pool allows that any more.
   if (outside.length === 0) return [ready];
   const shown = outside.slice(0, maxListedOutsidePool).map(({ ip, owner }) => `${ip} (${owner})`);
   const more = outside.length > shown.length ? ` and ${outside.length - shown.length} more` : '';

@@ -41,6 +41,7 @@ export async function writeBgpPeerStatus(
   });
   const reporting = directors
     .flatMap((node) => kinds.directors.store.get(node.name) ?? [])
+    // The controller marks a Director as absent if its director does not work.
     .filter((director) => !isMarkedAbsent(director));
   const warnings = reportedProblems(liveDirectors(reporting, kinds.nodes.store), `BGPPeer ${name}`);
   const status = describe(peer, { total: directors.length, faults, warnings }, formatTime(clock.wallMs()));

@@ -1,15 +1,15 @@
 import type { Condition } from '#api';
 import type { Timers } from '#base';
 import type { EventRecorder, ObjectReference } from '#kube';
-import { transitionNotes } from './transition-events.ts';
+import { listTransitionEvents } from './transition-events.ts';
 
 /**
- * How long warnings about real servers wait. That is enough, because servers that fail together are detected within one
- * interval of their checks, and directors report once a second.
+ * How long warnings about real servers wait before they become events. A few seconds are enough, because servers that
+ * fail together are detected within one interval of their checks, and directors report once a second.
  */
 const healthDelayMs = 5000;
 
-interface Pending {
+interface DelayedTransition {
   readonly before: readonly Condition[];
   after: readonly Condition[];
   readonly cancel: () => void;
@@ -23,7 +23,7 @@ interface Pending {
 export class ConditionEvents {
   readonly #recorder: Pick<EventRecorder, 'record'>;
   readonly #timers: Timers;
-  readonly #pending = new Map<string, Pending>();
+  readonly #pending = new Map<string, DelayedTransition>();
 
   constructor(recorder: Pick<EventRecorder, 'record'>, timers: Timers) {
     this.#recorder = recorder;
@@ -42,7 +42,7 @@ export class ConditionEvents {
       pending.after = health;
       return;
     }
-    if (!transitionNotes(before, health).some(({ type }) => type === 'Warning')) {
+    if (!listTransitionEvents(before, health).some(({ type }) => type === 'Warning')) {
       this.#record(regarding, before, health);
       return;
     }
@@ -50,7 +50,7 @@ export class ConditionEvents {
       this.#pending.delete(regarding.uid);
       this.#record(regarding, newPending.before, newPending.after);
     });
-    const newPending: Pending = { before, after: health, cancel };
+    const newPending: DelayedTransition = { before, after: health, cancel };
     this.#pending.set(regarding.uid, newPending);
   }
 
@@ -61,7 +61,7 @@ export class ConditionEvents {
   }
 
   #record(regarding: ObjectReference, before: readonly Condition[], after: readonly Condition[]): void {
-    for (const note of transitionNotes(before, after)) this.#recorder.record({ regarding, ...note });
+    for (const note of listTransitionEvents(before, after)) this.#recorder.record({ regarding, ...note });
   }
 }
 

@@ -14,9 +14,10 @@ import type { ControllerKinds } from '../stores/controller-stores.ts';
 type Subjects = Pick<ControllerKinds, 'virtualServices' | 'realServers' | 'addressPools' | 'directors'>;
 
 /**
- * Finds the object on which to record an event about a key. Users do not write VirtualAddresses, so their events go to
- * the VirtualService that holds the address.
- * @param key `RealServer default/web`
+ * Finds the object on which to record an event about a work queue key. Users do not write VirtualAddresses, so their
+ * events go to the VirtualService that holds the address.
+ * @param records the specs of the VirtualAddress objects, by address
+ * @param key such as `RealServer default/web`
  * @returns undefined if the object was deleted
  */
 export function findEventSubject(

@@ -24,7 +24,7 @@ export class FailureReports {
 
   /** @param key `VirtualService default/web` */
   failed(key: string, error: unknown): void {
-    // Expected at the end of a session; no user can correct it.
+    // This is expected when the process loses the Lease, and no user can correct it.
     if (isKubeError(error, 'LVS_KUBE_NOT_LEADER')) return;
     if (isKubeError(error) && error.isRejection) this.#recordEvent(key, error);
     const advice = adviceFor(error);

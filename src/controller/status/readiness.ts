@@ -7,7 +7,8 @@ import type { ServerFault } from './server-faults.ts';
 
 type Condition = UndatedCondition<VirtualServiceConditionType>;
 
-const beforeRemedy = '\nFix: ';
+/** Separates a message from its remedy, which tells the user what to do. */
+const remedySeparator = '\nFix: ';
 
 export function describeReady(
   decision: VirtualServiceDecision,
@@ -19,11 +20,14 @@ export function describeReady(
     (condition) => condition.status === 'False' && preventsReady(condition, decision),
   );
   if (blocker !== undefined) {
-    // The message may quote the fault of a RealServer, whose remedy is more exact.
+    // The message may quote the fault of a RealServer, whose remedy is more exact. A RealServer that only has no pods
+    // (`isIdle`) is no cause.
     const cause =
       warnings.find(({ message, isIdle }) => isIdle !== true && blocker.message.includes(message)) ?? blocker;
     return { type, status: 'False', reason: blocker.reason, message: blocker.message + remedyOf(cause) };
   }
+  // The table of reasons (`lookUpReason`) gives each reason a severity and, for some, the type of the `condition` that
+  // carries it. Only those count as faults here.
   const faults = [
     ...conditions.filter((condition) => lookUpReason(condition.reason).condition !== undefined),
     ...warnings.filter(({ isIdle }) => isIdle !== true),
@@ -39,6 +43,10 @@ export function describeReady(
   return { type, status: 'True', reason: 'Degraded', message: first.message + more + remedyOf(first) };
 }
 
+/**
+ * Whether a false condition makes the service not Ready. `health` has the failed checks that directors report,
+ * `unserved` their report of failing clients, and `reported` their other problems.
+ */
 function preventsReady(
   { type, reason }: Condition,
   { health, unserved, reported = [] }: VirtualServiceDecision,
@@ -46,7 +54,7 @@ function preventsReady(
   if (type === 'LoadSourcesAvailable') return false;
   // Directors report `PortDown` only if another port of the service still works.
   const hasWorkingPort = reported.some((problem) => problem.reason === 'PortDown');
-  // Any host can send SYNs, so only evidence that a stranger cannot fake counts.
+  // Any host can send SYNs, so only evidence that a stranger cannot fake (`outage`) counts.
   if (type === 'ClientsServed') return unserved?.outage === true && !hasWorkingPort;
   return !(hasWorkingPort && reason === health?.worst.reason);
 }
@@ -57,11 +65,11 @@ function describeHealthy({ programming: { inMaintenance } }: VirtualServiceDecis
 }
 
 function remedyOf({ reason, remedy = lookUpReason(reason).remedy }: ServerFault): string {
-  return remedy === undefined ? '' : beforeRemedy + remedy;
+  return remedy === undefined ? '' : remedySeparator + remedy;
 }
 
 export function withoutRemedy(message: string): string {
-  return message.split(beforeRemedy, 1).join('');
+  return message.split(remedySeparator, 1).join('');
 }
 
 /** The problems that the plan and the directors have found, and that these conditions do not name. */
@@ -70,8 +78,10 @@ export function listWarnings(
   conditions: readonly Condition[],
 ): readonly Problem[] {
   if (assignment === undefined) return [];
+  // An `absent` director should run but does not work, and a `stuck` one cannot apply changes. `Withdrawn` ones have
+  // stopped for an uninstall.
   const { absent = [], stuck = [] } = programming;
-  const named = new Set<string>(conditions.flatMap(({ type, reason }) => [type, reason]));
+  const namedByConditions = new Set<string>(conditions.flatMap(({ type, reason }) => [type, reason]));
   const controllerWarnings: Problem[] = [
     ...absent
       .filter(({ reason }) => reason !== 'Withdrawn')
@@ -87,5 +97,5 @@ export function listWarnings(
   const others = reported.filter(
     ({ reason }) => !controllerWarnings.some((warning) => warning.reason === reason),
   );
-  return [...controllerWarnings, ...others].filter(({ reason }) => !named.has(reason));
+  return [...controllerWarnings, ...others].filter(({ reason }) => !namedByConditions.has(reason));
 }

@@ -30,6 +30,7 @@ import { hasServers, areAllServersDown } from '../endpoints/virtual-service-need
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;
   readonly virtualService: VirtualServiceResource | undefined;
+  /** The endpoints that were found, those that are rejected (`refused`), and why there are none (`absence`). */
   readonly resolution: Resolution;
   /** The load-based weights by address, if there are any. */
   readonly weights?: ReadonlyMap<string, EndpointWeight> | undefined;
@@ -43,7 +44,7 @@ export interface RealServerStatusInput {
   readonly health: RealServerHealth | undefined;
   /** The other problems that directors report. @default none */
   readonly reported?: readonly Problem[] | undefined;
-  /** Directors that serve and have reported. */
+  /** The number of directors that serve and have reported. */
   readonly directors: number;
   /** Whether lvs-operator is being uninstalled. */
   readonly isWithdrawn?: boolean | undefined;
@@ -60,20 +61,22 @@ const maxListedEndpoints = 50;
 export function computeRealServerStatus(input: RealServerStatusInput): RealServerStatus {
   const { realServer, lastConditions, now, health, directors } = input;
   const { generation } = realServer.metadata;
-  const found = groupEndpoints(input);
+  const endpointGroups = groupEndpoints(input);
   const accepted = acceptedCondition(input);
-  const resolved = resolvedEndpointsCondition(input, found);
+  const resolved = resolvedEndpointsCondition(input, endpointGroups);
   const desired = [
     desiredCondition(
       'Ready',
       input.isWithdrawn === true
         ? { isTrue: false, ...uninstalled }
-        : readyCondition(input, { accepted, resolved, found }),
+        : readyCondition(input, { accepted, resolved, found: endpointGroups }),
       generation,
     ),
     desiredCondition('Accepted', accepted, generation),
     desiredCondition('ResolvedEndpoints', resolved, generation),
-    ...healthConditions(input, found).map((healthy) => desiredCondition('Healthy', healthy, generation)),
+    ...healthConditions(input, endpointGroups).map((healthy) =>
+      desiredCondition('Healthy', healthy, generation),
+    ),
     ...warningConditions(input).map((warning) => desiredCondition('Misconfigured', warning, generation)),
     ...warningsCondition(listWarnings(input)).map((warning) =>
       desiredCondition('Warnings', { ...warning, isTrue: true }, generation),
@@ -81,7 +84,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
   ];
   const stored = lastConditions ?? storedConditions(realServer);
   const conditions = mergeConditions(stored, desired, now);
-  const { refused, draining, serving } = found;
+  const { refused, draining, serving } = endpointGroups;
   const failures = describeFailures(health);
   const failing = serving.filter(({ address }) => failures.has(address));
   const passing = serving.filter(({ address }) => !failures.has(address));
@@ -91,6 +94,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
   const failingNames = new Set([...failures.keys()].map((address) => podNames.get(address) ?? address));
   return withRealServerSummaries({
     ...(generation === undefined ? {} : { observedGeneration: generation }),
+    // Adds Reconciling or Stalled if the RealServer is not Ready.
     conditions: withProgressCondition(conditions, findBlocker(conditions), { stored, now }),
     counts: {
       endpoints: refused.length + draining.length + serving.length,
@@ -235,10 +239,10 @@ function warningConditions({
  * the controller, or only say that the director has not seen a new VirtualService yet.
  */
 function listWarnings({ rejections, reported = [] }: RealServerStatusInput): readonly Problem[] {
-  const known = new Set([...rejections.map(({ reason }) => reason), ...inheritedReasons]);
+  const repeatedReasons = new Set([...rejections.map(({ reason }) => reason), ...inheritedReasons]);
   return [
     ...rejections.filter(({ severity }) => severity === 'warning'),
-    ...reported.filter(({ reason }) => !known.has(reason)),
+    ...reported.filter(({ reason }) => !repeatedReasons.has(reason)),
   ];
 }
 

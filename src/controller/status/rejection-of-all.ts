@@ -12,7 +12,8 @@ export function whyAllEndpointsRejected(realServer: RealServerResource | undefin
   if (resolved?.reason !== endpointsRefused || resolved.observedGeneration !== realServer.metadata.generation)
     return undefined;
   const { counts, endpoints } = readRealServerStatus(realServer);
-  // The pod may be known a moment later than its EndpointSlice, and clients should not be refused for that.
+  // An endpoint may be rejected only because its pod arrives a moment later than its EndpointSlice (`podNotConfirmed`),
+  // and clients should not be refused for that.
   if (endpoints.some(({ reason }) => reason === podNotConfirmed)) return undefined;
   return counts?.serving === 0 && counts.draining === 0 ? resolved.message : undefined;
 }

@@ -16,11 +16,14 @@ export function realServersAvailable(
   decision: VirtualServiceDecision,
   faults: readonly Problem[] | undefined,
 ): Available {
+  // `assignment` has its addresses, `health` the failed checks that directors report, and `withoutServers` the
+  // directors whose kernel has no server for it.
   const { assignment, endpoints, warnings, health, withoutServers = [] } = decision;
-  const sorry = health?.worst.reason === 'SorryServer' ? ' The sorry server takes the clients.' : '';
+  const sorryServerNote =
+    health?.worst.reason === 'SorryServer' ? ' The sorry server takes the clients.' : '';
   const unavailable = (reason: Problem['reason'], effect: string): Available => {
     const causes = faults?.slice(0, 3).map(({ message }) => message) ?? [];
-    return { type, status: 'False', reason, message: [effect, ...causes].join(' ') + sorry };
+    return { type, status: 'False', reason, message: [effect, ...causes].join(' ') + sorryServerNote };
   };
   if (endpoints.realServers === 0) {
     if (assignment === undefined)
@@ -44,12 +47,14 @@ export function realServersAvailable(
     const status = lookUpReason(reason).severity === 'error' ? 'False' : 'True';
     return { type, status, reason, message: describeServiceHealth(health) };
   }
-  const other = warnings.filter(({ reason }) => reason !== 'OutsidePool').map(({ message }) => message);
+  const warningMessages = warnings
+    .filter(({ reason }) => reason !== 'OutsidePool')
+    .map(({ message }) => message);
   return {
     type,
     status: 'True',
-    reason: other.length === 0 ? 'Serving' : 'ServingWithWarnings',
-    message: ['Real servers take connections.', ...new Set(other)].join(' '),
+    reason: warningMessages.length === 0 ? 'Serving' : 'ServingWithWarnings',
+    message: ['Real servers take connections.', ...new Set(warningMessages)].join(' '),
   };
 }
 

@@ -20,7 +20,7 @@ import { addressPoolStatus } from './address-pool-status.ts';
 import { mergeConditions } from '../conditions.ts';
 import type { ControllerKinds, UnreadableKinds } from '../stores/controller-stores.ts';
 import type { Decisions } from '../decide.ts';
-import type { RecordWriter } from '../addresses/record-writer.ts';
+import type { AddressRecordWriter } from '../addresses/record-writer.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
 import type { ConditionEvents } from './condition-events.ts';
 import { readStatus } from '../stores/unreadable-objects.ts';
@@ -28,23 +28,27 @@ import { virtualServiceStatus } from './virtual-service-status.ts';
 
 export interface StatusReconcilerOptions {
   readonly kinds: Pick<ControllerKinds, keyof UnreadableKinds>;
+  /** The raw objects that cannot be parsed, by kind. */
   readonly unreadable: UnreadableKinds;
   readonly statusWriter: StatusWriter;
-  readonly addressRecords: Pick<RecordWriter, 'isStored'>;
+  readonly addressRecords: Pick<AddressRecordWriter, 'isStored'>;
   readonly events: ConditionEvents;
   readonly clock: Clock;
   /** Always the newest decisions. */
   readonly decisions: Pick<Decisions, 'virtualServices' | 'addressPools'>;
   /** Whether lvs-operator is being uninstalled. */
   readonly isWithdrawn: () => boolean;
-  /** Why the API server does not store the record of an address. */
+  /** Why the API server does not store the record (VirtualAddress) of an address. */
   readonly recordRejection: (ip: IpAddress) => string | undefined;
   /** Why the API server does not store endpoints of a VirtualService. */
   readonly sliceRejection: (key: ObjectKey) => string | undefined;
   /** Whether a VirtualService has endpoints, or may still get some from RealServers that were not reconciled yet. */
   readonly expectsEndpoints: (key: ObjectKey) => boolean;
-  /** The condition WeightsFromLoad; undefined: the stored one stays. */
-  readonly weightBasis: (key: ObjectKey) => WeightStatus | undefined;
+  /**
+   * The state of a VirtualService's load-based weights, for the condition WeightsFromLoad. If undefined, the stored
+   * condition stays.
+   */
+  readonly weightStatusOf: (key: ObjectKey) => WeightStatus | undefined;
 }
 
 type DesiredCondition<Type extends string> = Omit<UndatedCondition<Type>, 'observedGeneration'>;
@@ -60,7 +64,10 @@ function unreadableConditions(
   ];
 }
 
-/** An address is never published without its record, because two VirtualServices could then get it. */
+/**
+ * Returns the conditions for an address whose record (VirtualAddress) the API server does not store. An address is
+ * never published without its record, because two VirtualServices could then get it.
+ */
 function notStoredConditions(why: string): readonly DesiredCondition<VirtualServiceConditionType>[] {
   const reason = 'AddressNotStored';
   const message = `The API server does not store the owner of the address, so directors do not serve it: ${why}`;
@@ -78,7 +85,7 @@ const endpointsWaitMs = 3000;
 
 const done: WorkResult = { kind: 'done' };
 
-interface Written {
+interface WrittenStatus {
   /** Monotonic. */
   readonly atMs: number;
   readonly uid: string;
@@ -91,7 +98,7 @@ interface Written {
 export class StatusReconciler {
   readonly #options: StatusReconcilerOptions;
   /** Statuses that were written and may not be in the store yet. The next change is compared with them. */
-  readonly #written = new Map<string, Written>();
+  readonly #written = new Map<string, WrittenStatus>();
   /** Since when each first status waits for endpoints. Monotonic. */
   readonly #waitingSince = new Map<ObjectKey, number>();
 
@@ -103,15 +110,15 @@ export class StatusReconciler {
     const afterMs = this.#waitForEndpointsMs(key);
     if (afterMs > 0) return { kind: 'again', afterMs };
     const { store } = this.#options.kinds.virtualServices;
-    if (store.malformed.has(key)) await this.unreadable('virtualServices', key, signal);
+    if (store.malformed.has(key)) await this.reportUnreadable('virtualServices', key, signal);
     else if (store.entry(key) === undefined) this.#forget(virtualServiceType, key);
     else return this.#writeVirtualService(key, signal);
     return done;
   }
 
   /**
-   * Directors serve an address once the status names it. If the endpoints follow a moment later, the first clients are
-   * refused, and the status has to be written twice.
+   * Returns how long the first status still waits for endpoints. Directors serve an address once the status names it.
+   * If the endpoints follow a moment later, the first clients are refused, and the status has to be written twice.
    */
   #waitForEndpointsMs(key: ObjectKey): number {
     const { kinds, decisions, expectsEndpoints, clock } = this.#options;
@@ -148,7 +155,7 @@ export class StatusReconciler {
     const stored = storedStatus(entry.object).status;
     const conditions = this.#conditions(virtualServiceType, entry, stored.conditions);
     const weights = hasAdvisedWeights(entry.object.spec)
-      ? (this.#options.weightBasis(key) ?? 'unknown')
+      ? (this.#options.weightStatusOf(key) ?? 'unknown')
       : undefined;
     const status = virtualServiceStatus(decision, { conditions }, this.#now, {
       weights,
@@ -170,7 +177,7 @@ export class StatusReconciler {
 
   async #writePool(name: string, signal: AbortSignal): Promise<void> {
     if (this.#options.kinds.addressPools.store.malformed.has(name))
-      return this.unreadable('addressPools', name, signal);
+      return this.reportUnreadable('addressPools', name, signal);
     const entry = this.#options.kinds.addressPools.store.entry(name);
     const decision = this.#options.decisions.addressPools.get(name);
     if (entry === undefined) return this.#forget(addressPoolType, name);
@@ -185,7 +192,7 @@ export class StatusReconciler {
    * Reports that the newest version cannot be parsed. The last version that could be parsed stays in force, so the rest
    * of the status stays.
    */
-  async unreadable(kind: keyof UnreadableKinds, key: ObjectKey, signal: AbortSignal): Promise<void> {
+  async reportUnreadable(kind: keyof UnreadableKinds, key: ObjectKey, signal: AbortSignal): Promise<void> {
     const { type, store } = this.#options.kinds[kind];
     const problem = store.malformed.get(key);
     const object = problem && this.#options.unreadable[kind].get(problem);
@@ -223,6 +230,9 @@ export class StatusReconciler {
     return formatTime(this.#options.clock.wallMs());
   }
 
+  /**
+   * Returns the conditions that we last wrote if the store does not have that write yet, and otherwise the stored ones.
+   */
   #conditions(
     type: ResourceType,
     entry: StoreEntry<unknown>,
@@ -272,7 +282,10 @@ export class StatusReconciler {
   }
 }
 
-/** The user of a Service or Gateway writes no RealServer, and so cannot follow advice about one. */
+/**
+ * Adapts a condition for an event on the owning Service or Gateway. Its user writes no RealServer, and so cannot follow
+ * advice about one.
+ */
 function forOwner(condition: Condition): Condition {
   return condition.reason === 'NoRealServers' ? { ...condition, message: 'It has no endpoints.' } : condition;
 }

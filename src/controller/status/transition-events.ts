@@ -12,16 +12,16 @@ import type { Reason } from '#base';
 import type { EventNote, EventRecorder } from '#kube';
 import { storedConditions } from './real-server-status.ts';
 
-export type TransitionNote = Pick<EventNote, 'type' | 'reason' | 'action' | 'note'>;
+export type TransitionEvent = Pick<EventNote, 'type' | 'reason' | 'action' | 'note'>;
 
 /**
  * The events for a change of a status: one for each condition that changes, none for conditions that still wait. If
  * only a count differs, there is no event.
  */
-export function transitionNotes(
+export function listTransitionEvents(
   before: readonly Condition[],
   after: readonly Condition[],
-): readonly TransitionNote[] {
+): readonly TransitionEvent[] {
   return after.flatMap((condition) => {
     const last = before.find(({ type }) => type === condition.type);
     if (condition.type === 'Warnings') return describeNewWarnings(before, after);
@@ -39,7 +39,7 @@ export function recordTransitions(
   const { name, namespace, uid = '' } = realServer.metadata;
   const regarding = { apiVersion, kind: realServer.kind, name, namespace, uid };
   const before = storedConditions(realServer);
-  for (const note of transitionNotes(before, conditions)) recorder.record({ regarding, ...note });
+  for (const note of listTransitionEvents(before, conditions)) recorder.record({ regarding, ...note });
 }
 
 /**
@@ -55,16 +55,16 @@ const withoutEvent: readonly Reason[] = ['DirectorAbsent', 'ConntrackFull', 'Por
 function describeNewWarnings(
   before: readonly Condition[],
   after: readonly Condition[],
-): readonly TransitionNote[] {
-  const known = new Set([...withoutEvent, ...readWarnings(before).map(({ reason }) => reason)]);
+): readonly TransitionEvent[] {
+  const skippedReasons = new Set([...withoutEvent, ...readWarnings(before).map(({ reason }) => reason)]);
   return readWarnings(after)
-    .filter((warning) => !known.has(warning.reason) && !isRealServerWarning(warning))
+    .filter((warning) => !skippedReasons.has(warning.reason) && !isRealServerWarning(warning))
     .map(({ reason, message }) => ({ type: 'Warning', reason, action: 'Check', note: message }));
 }
 
 type ConditionType = AddressPoolConditionType | RealServerConditionType | VirtualServiceConditionType;
 
-function describeTransition(condition: Condition, last: Condition | undefined): readonly TransitionNote[] {
+function describeTransition(condition: Condition, last: Condition | undefined): readonly TransitionEvent[] {
   const { status, reason, message: note } = condition;
   const isTrue = status === 'True';
   const subject = condition.type as ConditionType;

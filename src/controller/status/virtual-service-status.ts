@@ -35,14 +35,18 @@ export interface StatusContext {
   readonly weights?: WeightStatus | 'unknown' | undefined;
   /** Why the API server does not store endpoints of a RealServer. */
   readonly sliceRejection?: string | undefined;
-  /** The metadata of the VirtualService, because a change of its annotations causes no new decision. */
-  /** Decisions do not follow its annotations. */
+  /**
+   * The metadata of the VirtualService, for warnings about its annotations. A change of them causes no new decision.
+   */
   readonly metadata?: VirtualServiceResource['metadata'] | undefined;
   /** The RealServers that name it, with their statuses. */
   readonly realServers?: readonly RealServerResource[];
 }
 
-/** @param now RFC 3339, for conditions that change */
+/**
+ * Computes the status of a VirtualService from the controller's decision about it.
+ * @param now RFC 3339, for conditions that change
+ */
 export function virtualServiceStatus(
   decision: VirtualServiceDecision,
   stored: Pick<VirtualServiceStatus, 'conditions'>,
@@ -59,6 +63,8 @@ export function virtualServiceStatus(
   ].map((condition) => ({ ...condition, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
   const found = findBlocker(conditions);
+  // The blocker is what keeps the service from being Ready. `withProgressCondition` turns it into the condition
+  // Reconciling, or into Stalled if it is final.
   const blocker = found && {
     ...found,
     message: withoutRemedy(found.message),
@@ -99,6 +105,7 @@ export function virtualServiceConditions(
     sliceRejection === undefined
       ? realServersAvailable(decision, realServers.length === 0 ? undefined : faults)
       : endpointsNotStoredCondition(sliceRejection),
+    // `unserved` is the directors' report of clients that arrive and are not served.
     ...(decision.unserved === undefined ? [] : [describeUnservedClients(decision.unserved)]),
     ...addressInUse(decision),
     ...loadConditions,
@@ -156,11 +163,13 @@ function addressAssigned({ acceptance, assignment, warnings }: VirtualServiceDec
     const message = outside.map((warning) => warning.message).join(' ');
     return { type, status: 'True', reason: 'OutsidePool', message };
   }
+  // Each entry is a VIP or a network of the service.
   const list = listVipsOrNetworks(assignment)
     .map(({ ip, pool }) => (pool === undefined ? ip : `${ip} of AddressPool ${pool}`))
     .join(', ');
-  const before = acceptance.kind === 'accepted' ? '' : ', as accepted for an earlier generation';
-  return { type, status: 'True', reason: 'Assigned', message: `It has ${list}${before}.` };
+  const earlierGenerationNote =
+    acceptance.kind === 'accepted' ? '' : ', as accepted for an earlier generation';
+  return { type, status: 'True', reason: 'Assigned', message: `It has ${list}${earlierGenerationNote}.` };
 }
 
 /** Returns the AddressInUse condition, which exists only while it is true. */
@@ -232,7 +241,9 @@ function describeAbsent([first, ...others]: readonly AbsentDirector[]): string {
   );
 }
 
-/** A new leader keeps the stored condition until it knows the load. */
+/**
+ * Returns the condition WeightsFromLoad. A new leader keeps the stored condition until it knows the load (`unknown`).
+ */
 function weightConditions(
   weights: WeightStatus | 'unknown' | undefined,
   conditions: VirtualServiceStatus['conditions'],
@@ -243,9 +254,9 @@ function weightConditions(
     const { isFromLoad, reason, message } = weights;
     return [{ type, status: isFromLoad ? 'True' : 'False', reason, message }];
   }
-  const known = conditions.find((condition) => condition.type === type);
-  if (known !== undefined) {
-    const { status, reason, message } = known;
+  const storedCondition = conditions.find((condition) => condition.type === type);
+  if (storedCondition !== undefined) {
+    const { status, reason, message } = storedCondition;
     return [{ type, status, reason, message }];
   }
   const message = 'The load is not known yet, so the start weights are used.';

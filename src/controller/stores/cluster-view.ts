@@ -39,12 +39,15 @@ export interface ClusterContext {
   readonly lacksAddressPools?: boolean;
 }
 
-/** The cluster as one decision sees it: all of it, or some VirtualServices with everything that affects them. */
+/**
+ * The cluster as one decision (a run of the controller's `decide`) sees it: all of it, or some VirtualServices with
+ * everything that affects them.
+ */
 export interface ClusterView extends ClusterContext {
   readonly virtualServices: readonly StoredObject<VirtualServiceResource>[];
   readonly realServers: readonly StoredObject<RealServerResource>[];
   readonly realServerSlices: readonly StoreEntry<RealServerSliceResource>[];
-  /** The stored records of virtual addresses, by address. */
+  /** The stored specs of the VirtualAddress objects, which record who holds each address. */
   readonly virtualAddresses: ReadonlyMap<IpAddress, VirtualAddressSpec>;
   /** The Services of type LoadBalancer and the Gateways, also those of other programs. */
   readonly addressOwners: readonly AddressOwner[];
@@ -73,6 +76,7 @@ export interface ClusterLookup {
   readonly changed: ClusterPart & { readonly kinds?: ReadonlySet<string> };
   everything(): ClusterPart;
   objectsOf(key: ObjectKey): ServiceObjects;
+  /** Returns the stored spec of an address's VirtualAddress. */
   recordOf(ip: IpAddress): VirtualAddressSpec | undefined;
 }
 
@@ -97,11 +101,11 @@ export class StoredObjects<
       generation !== undefined &&
       last.entry.object.metadata.generation === generation;
     const { status: _written, ...specOnly } = entry.object;
-    const seen = isSameSpec
+    const updated = isSameSpec
       ? { ...last, entry }
       : { entry, specOnly: specOnly as unknown as R, specVersion: entry.resourceVersion };
-    this.#last.set(entry.key, seen);
-    return seen;
+    this.#last.set(entry.key, updated);
+    return updated;
   }
 
   forget(key: ObjectKey): void {

@@ -85,6 +85,7 @@ import { UnreadableObjects, substituteVirtualService } from './unreadable-object
 /** Every kind that the controller watches. The stores are kept up to date while another replica leads. */
 export type ControllerKinds = Readonly<ReturnType<typeof watchControllerKinds>['kinds']>;
 
+/** The raw objects that the API server accepts but our parser rejects, by kind. */
 export interface UnreadableKinds {
   readonly virtualServices: UnreadableObjects;
   readonly realServers: UnreadableObjects;
@@ -111,7 +112,7 @@ export interface ControllerKindsOptions {
    * which Services the annotations of an Ingress name.
    */
   readonly ingressIndexes?: IngressIndexes | undefined;
-  /** @default defaultQuotas */
+  /** The limits on what Gateways and routes may use of the L7 switches. @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
 }
 
@@ -128,6 +129,7 @@ export function watchControllerKinds(
     virtualServices: watchKind({
       ...baseOptions(virtualServiceType),
       parse: unreadable.virtualServices.remember(parserOf('VirtualService')),
+      // For a VirtualService that was never parsed, the store gets a stand-in that keeps its addresses.
       substitute: substituteVirtualService,
     }),
     realServers: watchKind({
@@ -178,6 +180,7 @@ export function watchControllerKinds(
       parse: parseServicePorts,
       indexes: servicePortsIndexes,
     }),
+    // The EndpointSlices of the API server itself.
     apiServerSlices: watchKind({
       ...baseOptions(endpointSliceType),
       ...apiServerSliceSelector,
@@ -239,6 +242,7 @@ function watchKindsOfSwitches(baseOptions: ReturnType<typeof commonWatchOptions>
       parse: parseBackendTlsPolicy,
       indexes: { namespace: ({ namespace }: BackendTlsPolicyRecord) => [namespace] },
     }),
+    // The CRD of HTTPRoute, which shows whether routes can have retries.
     routeDefinitions: watchKind({
       ...baseOptions(crdType),
       ...httpRouteCrdSelector,

@@ -73,7 +73,7 @@ export const realServerSliceIndexes: Readonly<
 
 export const servicePortsIndexes = {
   externalIp: ({ externalIps = [] }: ServicePortsRecord): readonly string[] => externalIps,
-  /** The addresses that nodes accept when a director delivers to them. */
+  /** The addresses that nodes accept when a director delivers packets to them, because kube-proxy serves them there. */
   onNodes: ({ externalIps = [], localIps = [] }: ServicePortsRecord): readonly string[] => [
     ...externalIps,
     ...localIps,

@@ -3,9 +3,11 @@ import { canGetClients, type EndpointSliceRecord, type WatchedKind } from '#clus
 import type { ResourceType, TrackedReads, TrackedStore } from '#kube';
 import type { ControllerKinds } from './controller-stores.ts';
 
+/** A watched kind whose store tracks reads. */
 export interface TrackedKind<T, I extends string = never> {
   readonly type: ResourceType;
   readonly store: TrackedStore<T, I>;
+  /** Whether the API server lacks the kind, because its CRD is not installed. */
   readonly isAbsent: boolean;
   /**
    * Whether the kind has been listed, so that an empty store means that there are no objects. A change of this value
@@ -49,7 +51,8 @@ export function poolOutline({ metadata: { name }, spec }: AddressPoolResource) {
 
 /**
  * Returns the part of an EndpointSlice that Services and Gateways depend on. Pods change constantly, but it matters
- * only whether any of them serves.
+ * only whether any of them serves. `followsService` means that Kubernetes manages the slice from the Service's
+ * selector.
  */
 export function sliceOutline({ addressType, ports, followsService, endpoints }: EndpointSliceRecord) {
   return { addressType, ports, followsService, isServing: endpoints.some(canGetClients) };

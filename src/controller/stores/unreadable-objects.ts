@@ -32,7 +32,10 @@ export class UnreadableObjects {
   }
 }
 
-/** Our own controller wrote the status, so it can be read even if the rest of the object cannot. */
+/**
+ * Reads the status of an object that cannot be parsed. Our own controller wrote the status, so it can be read even if
+ * the rest of the object cannot.
+ */
 export function readStatus({ status }: KubeObject) {
   return readVirtualServiceStatus(
     status === undefined ? {} : { status: status as NonNullable<VirtualServiceResource['status']> },

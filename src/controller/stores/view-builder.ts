@@ -20,7 +20,7 @@ import {
 } from './cluster-view.ts';
 import { realServerIndexes, realServerSliceIndexes } from './indexes.ts';
 import type { ControllerKinds } from './controller-stores.ts';
-import { liveDirectors, possibleHolders } from '../directors/live-directors.ts';
+import { liveDirectors, listPossibleVipHolders } from '../directors/live-directors.ts';
 
 export interface ViewBuilderOptions {
   readonly kinds: ControllerKinds;
@@ -110,13 +110,13 @@ export class ViewBuilder {
       if (change.kind === 'removed') this.#storedVirtualServices.forget(change.key);
     }
     if (name === 'realServers') {
-      const sides = beforeAndAfterOf(change) as readonly RealServerResource[];
-      for (const key of sides.flatMap(realServerIndexes.virtualService)) services.add(key);
+      const versions = beforeAndAfterOf(change) as readonly RealServerResource[];
+      for (const key of versions.flatMap(realServerIndexes.virtualService)) services.add(key);
       if (change.kind === 'removed') this.#storedRealServers.forget(change.key);
     }
     if (name === 'realServerSlices') {
-      const sides = beforeAndAfterOf(change) as readonly RealServerSliceResource[];
-      for (const key of sides.flatMap(realServerSliceIndexes.virtualService)) services.add(key);
+      const versions = beforeAndAfterOf(change) as readonly RealServerSliceResource[];
+      for (const key of versions.flatMap(realServerSliceIndexes.virtualService)) services.add(key);
     }
   }
 
@@ -149,6 +149,7 @@ export class ViewBuilder {
   #readContext(changed: ReadonlySet<ViewedKind>): ClusterContext {
     const kinds = this.#kinds;
     const last = this.#context;
+    // Returns a field of the last context, unless one of the kinds that it is made from has changed.
     const keep = <Key extends keyof ClusterContext>(
       key: Key,
       names: readonly ViewedKind[],
@@ -163,7 +164,7 @@ export class ViewBuilder {
         liveDirectors(kinds.directors.store.values(), kinds.nodes.store),
       ),
       possibleHolders: keep('possibleHolders', ['directors', 'nodes'], () =>
-        possibleHolders(kinds.directors.store.values(), kinds.nodes.store),
+        listPossibleVipHolders(kinds.directors.store.values(), kinds.nodes.store),
       ),
       namespaceLabels: keep(
         'namespaceLabels',
@@ -241,7 +242,7 @@ function urgencyOf(name: ViewedKind, change: StoreChange<unknown>): Urgency | un
   }
 }
 
-/** The API server increases the generation when a spec changes. */
+/** Whether only the status has changed. The API server increases the generation when a spec changes. */
 function isStatusOnly(change: StoreChange<unknown>): boolean {
   if (change.kind !== 'changed') return false;
   const { before, after } = change as { readonly before: WithGeneration; readonly after: WithGeneration };
@@ -261,7 +262,10 @@ function entriesOf<T, I extends string>({ store }: WatchedKind<T, I>) {
   return [...store.keys()].flatMap((key) => store.entry(key) ?? []);
 }
 
-/** Sorted by key, because the order of an index changes with every write. */
+/**
+ * Returns the RealServers or slices that name a VirtualService. They are sorted by key, because the order of an index
+ * changes with every write.
+ */
 function entriesNaming<T extends RealServerResource | RealServerSliceResource>(
   virtualService: ObjectKey,
   store: ReadableStore<T, 'virtualService'>,

@@ -38,7 +38,8 @@ export function suggestGroupWeights({
       new Set(weights).size > 1 || weights.reduce((sum, weight) => sum + weight) === 100;
     if (first === undefined || samePort.length < 2 || !looksLikeShares) return [];
     const weightMeaning = schedulerTraits(schedulers.get(virtualServiceKeyOf(first) ?? '') ?? 'wlc')?.weight;
-    // The note applies only to schedulers for which a weight is a share of the connections.
+    // The note applies only to schedulers for which a weight is a share of the connections: by their count (`Share`),
+    // as turns in a round robin (`Turns`), or as buckets of a hash table (`Buckets`).
     if (weightMeaning !== 'Share' && weightMeaning !== 'Turns' && weightMeaning !== 'Buckets') return [];
     const message =
       `The weight ${first.spec.weight} applies to each pod, so the share depends on the number of pods. To split the ` +

@@ -53,6 +53,7 @@ export interface WeightLoopOptions {
     'virtualServices' | 'realServers' | 'realServerSlices' | 'pods' | 'directors' | 'nodes'
   >;
   readonly transport: Pick<KubeTransport, 'request'>;
+  /** Returns the Authorization header for polling the directors. */
   readonly authorization: () => Promise<string | undefined>;
   /** Undefined: there is no Prometheus, and a policy that needs it reports that. */
   readonly prometheus: PrometheusClient | undefined;
@@ -77,23 +78,33 @@ export interface WeightsOfRealServer {
 /** The polling interval for directors. The kernel updates its counters every two seconds. */
 const intervalMs = 1000;
 /**
- * For this time, a new pool does not report that its weights are not from load, because a new leader has to collect
- * data first.
+ * For this time, a new weight pool (the servers of one VirtualService) does not report that its weights are not from
+ * load, because a new leader has to collect data first.
  */
 const firstReportDelayMs = 60_000;
-/** Reasons change often, so the status gets them at most this often. */
+/** The reasons for the endpoints' weights change often, so the status of a RealServer gets them at most this often. */
 const reasonIntervalMs = 10_000;
-/** A new message with the same reason is written at most this often, because it counts servers. */
+/**
+ * A new message with the same reason is written at most this often, because it has counts of servers, which change
+ * often.
+ */
 const messageIntervalMs = 30_000;
 
-/** The content of the conditions WeightsFromLoad and LoadSourcesAvailable. */
+/**
+ * The content of the conditions WeightsFromLoad and LoadSourcesAvailable. Its `WeightBasis` says whether and why the
+ * weights follow the load.
+ */
 export interface WeightStatus extends WeightBasis {
+  /** Why a source of load data fails. */
   readonly fault?: Problem | undefined;
-  /** Whether it is too early to say that there is no fault. */
+  /**
+   * Whether the weight pool is too new to tell if missing load data is only late, so that it is too early to say that
+   * there is no fault.
+   */
   readonly awaitsSources?: boolean;
 }
 
-interface Published {
+interface PublishedStatus {
   readonly status: WeightStatus;
   readonly atMs: number;
 }
@@ -116,7 +127,7 @@ export class WeightLoop {
   readonly #pools = new Map<ObjectKey, WeightPool>();
   /** The pool of each RealServer. */
   readonly #poolByRealServer = new Map<ObjectKey, WeightPool>();
-  readonly #published = new Map<ObjectKey, Published>();
+  readonly #published = new Map<ObjectKey, PublishedStatus>();
   /** The weight reasons last written to each RealServer's status, and when. The first write is not rate-limited. */
   readonly #lastReasons = new Map<
     ObjectKey,
@@ -296,12 +307,12 @@ export class WeightLoop {
   /** The pool of a VirtualService. Creates, replaces or removes it when the policy has changed. */
   #poolOf(key: ObjectKey): WeightPool | undefined {
     const virtualService = this.#options.kinds.virtualServices.store.get(key);
-    const known = this.#pools.get(key);
-    if (virtualService === undefined || !isAdaptive(virtualService)) {
-      if (known !== undefined) this.#removePool(key);
+    const existing = this.#pools.get(key);
+    if (virtualService === undefined || !usesLoadWeights(virtualService)) {
+      if (existing !== undefined) this.#removePool(key);
       return undefined;
     }
-    if (known?.fitsSpec(virtualService.spec) === true) return known;
+    if (existing?.fitsSpec(virtualService.spec) === true) return existing;
     const pool = new WeightPool(key, virtualService.spec, this.#options.clock.wallMs());
     this.#pools.set(key, pool);
     this.#index = undefined;
@@ -374,7 +385,9 @@ export class WeightLoop {
       configuredWeight: spec.weight,
       startWeight: spec.weight,
       storedWeight: stored?.advisedWeight ?? stored?.weight,
+      // Whether the slices have it already, so that it is not new.
       isKnown: stored !== undefined,
+      // A pod on the host network shares its address with other pods.
       isShared: record?.isHostNetwork === true,
     };
   }
@@ -402,7 +415,7 @@ function withoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightSta
   return [isFromLoad, reason, fault?.reason, awaitsSources].join();
 }
 
-function isAdaptive({ spec }: VirtualServiceResource): boolean {
+function usesLoadWeights({ spec }: VirtualServiceResource): boolean {
   return hasAdvisedWeights(spec) && findLoadWeightProblem(spec.scheduler) === undefined;
 }
 

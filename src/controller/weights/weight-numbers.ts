@@ -4,8 +4,9 @@ import type { ControllerMetrics } from '../all-metrics.ts';
 import type { ServerState, WeightPool } from '#weight-pools';
 
 /**
- * The values of the metric's label `state`. `following`: the weights follow the load. `held`: they stay because data is
- * missing. `fading`: they return to the start weights. `base`: they do not come from load.
+ * The values of the metric's label `state`, for a weight pool (the servers of one VirtualService with load-based
+ * weights). `following`: the weights follow the load. `held`: they stay because data is missing. `fading`: they return
+ * to the start weights. `base`: they do not come from load.
  */
 const poolStates = ['following', 'held', 'fading', 'base'] as const;
 type PoolState = (typeof poolStates)[number];
@@ -61,11 +62,12 @@ export function provideWeightMetrics(metrics: ControllerMetrics, pools: () => re
   );
 }
 
+/** @param basis whether and why the weights of a pool follow the load, or undefined if that is not known yet */
 function stateOf(basis: WeightBasis | undefined): PoolState {
   if (basis === undefined) return 'base';
   if (basis.isFromLoad) return 'following';
   if (basis.reason === 'ReturningToStartWeight') return 'fading';
-  return heldBecause.has(basis.reason) ? 'held' : 'base';
+  return heldReasons.has(basis.reason) ? 'held' : 'base';
 }
 
-const heldBecause: ReadonlySet<WeightReason> = new Set(['FewFreshMetrics', 'NoConnectionReadings']);
+const heldReasons: ReadonlySet<WeightReason> = new Set(['FewFreshMetrics', 'NoConnectionReadings']);

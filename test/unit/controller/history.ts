@@ -10,7 +10,7 @@ import { addressPoolStatus } from '../../../src/controller/status/address-pool-s
 import type { AddressOwner } from '../../../src/controller/stores/address-owner.ts';
 import { StoredObjects, type ClusterView } from '../../../src/controller/stores/cluster-view.ts';
 import { decide, type Decisions } from '../../../src/controller/decide.ts';
-import { liveDirectors, possibleHolders } from '../../../src/controller/directors/live-directors.ts';
+import { liveDirectors, listPossibleVipHolders } from '../../../src/controller/directors/live-directors.ts';
 import type { LeaderState } from '../../../src/controller/addresses/leader-state.ts';
 import { virtualServiceStatus } from '../../../src/controller/status/virtual-service-status.ts';
 import type { AbsentDirector } from '../../../src/controller/directors/absent-directors.ts';
@@ -417,7 +417,7 @@ export class History {
       addressPools: this.#forms.addressPools.replaceAll(this.#of('AddressPool')),
       realServerSlices: this.#of('RealServerSlice'),
       directors: liveDirectors(directors, this.#nodes),
-      possibleHolders: possibleHolders(directors, this.#nodes),
+      possibleHolders: listPossibleVipHolders(directors, this.#nodes),
       namespaceLabels: this.#namespaces,
       facts,
       version: String(this.#observed),

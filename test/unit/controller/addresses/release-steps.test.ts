@@ -38,12 +38,12 @@ const viewOf = (more = {}) => ({
 function release(
   holder,
   seconds: number,
-  { has, isPinned = false, known = recordsOf(holder), ...view } = {},
+  { has, isPinned = false, known: lastRecords = recordsOf(holder), ...view } = {},
 ) {
   const input = {
     view: viewOf(view),
     nowMs: 1000 * seconds,
-    known,
+    lastRecords,
     hasAddress: () => has,
     isPinned: () => isPinned,
   };

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/controller/directors/fleet-health.ts';
 import { liveDirectors } from '../../../../src/controller/directors/live-directors.ts';
 import { computeRealServerStatus } from '../../../../src/controller/status/real-server-status.ts';
-import { transitionNotes } from '../../../../src/controller/status/transition-events.ts';
+import { listTransitionEvents } from '../../../../src/controller/status/transition-events.ts';
 import { virtualServiceConditions } from '../../../../src/controller/status/virtual-service-status.ts';
 import { realServer, virtualService } from '../objects.ts';
 
@@ -135,7 +135,7 @@ describe('health, as the directors of a cluster see it', () => {
       { type: 'RealServersAvailable', status, reason, message: 'x', lastTransitionTime: now },
     ];
     const told = (...[before, after]: [readonly [string, string], readonly [string, string]]) =>
-      transitionNotes(
+      listTransitionEvents(
         condition(...(before as ['True', string])),
         condition(...(after as ['True', string])),
       ).map(({ type, reason }) => `${type} ${reason}`);

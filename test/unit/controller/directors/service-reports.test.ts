@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { findClientPaths, unknownPaths } from '../../../../src/controller/directors/client-paths.ts';
-import { sumUpReports } from '../../../../src/controller/directors/service-reports.ts';
+import { combineServiceReports } from '../../../../src/controller/directors/service-reports.ts';
 
 it('a service is held by a master only if each of its VIPs is', () => {
   const director = { name: 'a', roles: new Map([['192.0.2.1', 'Master']]) };
@@ -19,7 +19,9 @@ it("one director's working port does not hide another's outage", () => {
     ]),
   });
   const isPartial = (...directors) =>
-    sumUpReports(directors, 'shop/web', unknownPaths).reported.some(({ reason }) => reason === 'PortDown');
+    combineServiceReports(directors, 'shop/web', unknownPaths).reported.some(
+      ({ reason }) => reason === 'PortDown',
+    );
   assert.equal(isPartial(director('a', 'PortDown'), director('b', 'PortDown')), true);
   assert.equal(isPartial(director('a', 'PortDown'), director('b')), false);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
 import {
   daemonSetType,
-  progressOf,
+  cleanupProgressOf,
   withdrawDirectors,
 } from '../../../../src/controller/directors/withdraw-directors.ts';
 import { podType, serviceType, virtualServiceType } from '#cluster';
@@ -199,6 +199,6 @@ describe('progress', () => {
   ];
   for (const [what, status, pods, isDone] of table) {
     it(`${isDone ? 'is complete' : 'goes on'} when ${what}`, () =>
-      assert.equal(progressOf({ metadata: { name: 'x' }, status }, pods, 3).isDone, isDone));
+      assert.equal(cleanupProgressOf({ metadata: { name: 'x' }, status }, pods, 3).isDone, isDone));
   }
 });

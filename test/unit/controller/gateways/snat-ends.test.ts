@@ -14,7 +14,13 @@ it('SNAT has ended when the directors have programmed the new method, and no lon
   const evaluate = (afterMs: number, changes: object, more: object = {}) => {
     nowMs += afterMs;
     const virtualService = { ...programmed, ...changes };
-    return ends.evaluate('a/site', { isAsked: true, isPublished: false, virtualService, wanted, ...more });
+    return ends.evaluate('a/site', {
+      wantsClientIps: true,
+      isPublished: false,
+      virtualService,
+      wanted,
+      ...more,
+    });
   };
   for (const unfinished of [
     { spec: {} },
@@ -24,7 +30,7 @@ it('SNAT has ended when the directors have programmed the new method, and no lon
     assert.deepEqual(evaluate(60_000, unfinished), { keepsClients: false });
   assert.deepEqual(evaluate(0, {}), { keepsClients: false, waitMs: 5000 });
   assert.deepEqual(evaluate(5000, {}), { keepsClients: true });
-  assert.deepEqual(evaluate(0, {}, { isAsked: false, isPublished: true }), { keepsClients: false });
+  assert.deepEqual(evaluate(0, {}, { wantsClientIps: false, isPublished: true }), { keepsClients: false });
   assert.deepEqual(evaluate(0, {}), { keepsClients: false, waitMs: 5000 });
   // Neither a later edit nor a new Gateway waits.
   assert.deepEqual(evaluate(0, { spec: {} }, { isPublished: true }), { keepsClients: true });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseIpRange } from '#base';
-import { ignoredHints } from '../../../../src/controller/services/address-warnings.ts';
+import { warnOfIgnoredHints } from '../../../../src/controller/services/address-warnings.ts';
 
 const outlines = new Map(
   Object.entries({ old: '192.0.2.64/28', other: '192.0.2.80/28' }).map(([name, range]) => [
@@ -10,7 +10,7 @@ const outlines = new Map(
   ]),
 );
 const warn = (hints: object, granted: string) =>
-  ignoredHints('Service', { hints, ipFamilies: ['IPv4'] }, [granted], { part: () => outlines })
+  warnOfIgnoredHints('Service', { hints, ipFamilies: ['IPv4'] }, [granted], { part: () => outlines })
     .map(({ message }) => message)
     .join();
 
