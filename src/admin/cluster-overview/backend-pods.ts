@@ -8,11 +8,14 @@ import { gapsOf, type Watches } from './watches.ts';
 export interface BackendPods {
   /** Returns the route with the pods of each of its backends. */
   readonly addTo: (route: RouteOverview) => RouteOverview;
-  /** What could not be read, for example because the user lacks a permission. */
+  /** Notes on what could not be read, for example because the user lacks a permission. */
   readonly gaps: readonly MissingData[];
 }
 
-/** Reads the pods behind the backends of some routes from the EndpointSlices of their namespaces. */
+/**
+ * Reads the pods behind the backends of some routes from the EndpointSlices of their namespaces. A backend gets no pods
+ * if its namespace could not be listed.
+ */
 export async function readBackendPods(
   watches: Watches,
   routes: readonly RouteRecord[],

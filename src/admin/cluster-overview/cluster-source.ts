@@ -13,7 +13,7 @@ import { GatewayDetails } from './gateway-details.ts';
 import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
 import { discoverKinds, isForbidden, readCluster, type ControllerLocation } from './read-cluster.ts';
 import { readVirtualService } from './records.ts';
-import { errorOf, gapsOf, Watches } from './watches.ts';
+import { errorOfListing, gapsOf, Watches } from './watches.ts';
 import { gapsOfUnverifiedLeases, findControllerNamespace } from './controller-namespace.ts';
 
 export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerLocation {
@@ -29,6 +29,8 @@ export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'interval
 /**
  * Opens a cluster as a source of overviews. No request is sent before the first read. The watches then stay open until
  * `close`, which closes the connection too.
+ *
+ * A part of the cluster that cannot be read is usually no error. It is noted in the `gaps` of the overview.
  */
 export function openClusterSource(options: ClusterSourceOptions): OverviewSource {
   const { connection, context, fallbackNamespace } = options;
@@ -37,7 +39,7 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
   let kinds: Awaited<ReturnType<typeof discoverKinds>> | undefined;
   let namespaceLookup: ReturnType<typeof findControllerNamespace> | undefined;
 
-  /** Creates the readers of live figures, which ask the directors and the L7 switches through exec. */
+  /** Creates the readers of live figures: the counters that directors and L7 switches print through exec. */
   function openLiveReaders(timing: Partial<LiveFiguresOptions>, signal: AbortSignal) {
     const figures = new LiveFigures({ ...options, ...timing }, watches, signal);
     const details = new GatewayDetails({ ...options, ...timing }, watches, signal);
@@ -52,30 +54,32 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
     const virtualServiceListing = await watches.read(virtualServiceType, readVirtualService, {
       namespace: requestedQuery.namespace,
     });
-    const isNarrowed =
+    const usesFallbackNamespace =
       isForbidden(virtualServiceListing) &&
       requestedQuery.namespace === undefined &&
       fallbackNamespace !== undefined;
-    const query = isNarrowed ? { ...requestedQuery, namespace: fallbackNamespace } : requestedQuery;
-    const installation =
+    const query = usesFallbackNamespace
+      ? { ...requestedQuery, namespace: fallbackNamespace }
+      : requestedQuery;
+    const controllerLookup =
       options.controllerNamespace === undefined
         ? await (namespaceLookup ??= findControllerNamespace(connection.client))
         : undefined;
-    const controllerNamespace = options.controllerNamespace ?? installation?.namespace;
+    const controllerNamespace = options.controllerNamespace ?? controllerLookup?.namespace;
     const objects = await readCluster(watches, query, { ...options, ...kinds, controllerNamespace });
     const { virtualServices, services } = objects;
     // The controller writes its conditions into Services too. So a user who may list Services, but not VirtualServices,
     // still gets an overview.
     if (!virtualServices.isKnown && !(isForbidden(virtualServices) && services.isKnown))
-      throw errorOf(virtualServices);
+      throw errorOfListing(virtualServices);
     const overview = describeCluster(objects, query, {
       name: context ?? 'in-cluster',
       nowMs: connection.serverClock.wallMs(),
     });
     const gaps = [
-      ...(isNarrowed ? gapsOf(virtualServiceListing, 'other namespaces') : []),
+      ...(usesFallbackNamespace ? gapsOf(virtualServiceListing, 'other namespaces') : []),
       ...overview.gaps,
-      ...(installation?.isForbidden === true ? gapsOfUnverifiedLeases(objects.leases.items) : []),
+      ...(controllerLookup?.isForbidden === true ? gapsOfUnverifiedLeases(objects.leases.items) : []),
     ];
     const detailed = await live.details.addTo(
       await live.figures.addTo({ ...overview, gaps }, query),

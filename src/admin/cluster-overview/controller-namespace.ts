@@ -30,8 +30,9 @@ export async function findControllerNamespace(
 }
 
 /**
- * Returns a gap if no Lease is in the controller's usual namespace, for a user who may not read the ClusterRoleBinding.
- * If the controller has no Lease, a search of all namespaces finds only Leases that tenants have created.
+ * Returns a warning for the overview (a `MissingData`) if none of the Leases is in the controller's usual namespace. It
+ * is for a user who may not read the ClusterRoleBinding, and so cannot tell the controller's Lease from one that a
+ * tenant has created under the same name.
  */
 export function gapsOfUnverifiedLeases(leases: readonly LeaseRecord[]): readonly MissingData[] {
   const [lease] = leases;

@@ -35,7 +35,10 @@ import { gapsOf, withNamespaceHint, type Listing } from './watches.ts';
  */
 const takeoverMs = 5000;
 
-/** Describes a cluster by the statuses and events of its objects. Problems are ordered from causes to effects. */
+/**
+ * Describes a cluster by the statuses and events of its objects. Problems are ordered from causes to effects. `gaps`
+ * notes the parts of the cluster that could not be read. `query.focus` is the object that the user inspects, if any.
+ */
 export function describeCluster(
   objects: ClusterObjects,
   query: OverviewQuery,
@@ -99,7 +102,7 @@ export function describeCluster(
     item.state !== 'Unknown'
       ? { ...item, ...(isApiUnreadable ? apiServerSilentState : controllerSilentState) }
       : item;
-  const isOwnerless = ({ object }: ReportedProblem): boolean =>
+  const belongsToNoService = ({ object }: ReportedProblem): boolean =>
     object !== undefined &&
     !serviceByObject.has(formatObjectRef(object)) &&
     (query.namespace ?? object.namespace) === object.namespace;
@@ -117,7 +120,7 @@ export function describeCluster(
       ...described.flatMap(({ service, problems }) =>
         problems.map((problem) => ({ ...problem, service: service.object })),
       ),
-      ...problemsOfAttachments(objects, routes).filter(isOwnerless),
+      ...problemsOfAttachments(objects, routes).filter(belongsToNoService),
       ...problemsOfMissingGateways(objects.gatewayApi, query),
     ],
     gaps: [...gapsOfCluster(objects, query), ...truncatedServers.map(truncatedGap)],
@@ -138,17 +141,20 @@ function describeListenerSets({ gatewayApi }: ClusterObjects): NonNullable<Overv
   return gatewayApi?.listenerSets.items.map((set) => describeListenerSetWithRoutes(set, routes)) ?? [];
 }
 
-/** A Service or Gateway repeats events of its generated objects. Only its own copy is kept. */
+/**
+ * A Service or Gateway repeats the events of the objects that are generated from it. Of such a pair, only the event of
+ * the Service or Gateway is kept.
+ */
 function describeEvents(
   events: ClusterObjects['events']['items'],
-  owners: ReadonlyMap<string, ObjectRef>,
+  serviceByObject: ReadonlyMap<string, ObjectRef>,
 ): Overview['events'] {
   const keyOf = (object: ObjectRef, { reason, message }: (typeof events)[number]): string =>
     `${formatObjectRef(object)} ${reason} ${message}`;
   const reported = new Set(events.map((event) => keyOf(event.object, event)));
   return events.flatMap((event) => {
     const { object } = event;
-    const service = owners.get(formatObjectRef(object));
+    const service = serviceByObject.get(formatObjectRef(object));
     if (service !== undefined && service.kind !== object.kind && reported.has(keyOf(service, event)))
       return [];
     return { ...event, service, director: object.kind === 'Director' ? object.name : undefined };
@@ -248,6 +254,7 @@ function problemsOfController({ leases }: ClusterObjects, nowMs: number): readon
   return [{ severity: 'error', object: { kind: 'Lease', namespace, name }, reason, message, since }];
 }
 
+/** Whether the cluster is known to have no such object. A list that has failed does not show that. */
 function isEmpty({ isKnown, malformed }: Listing<unknown>, items: readonly unknown[]): boolean {
   return isKnown && items.length + malformed.length === 0;
 }
@@ -329,7 +336,7 @@ function problemsOfMissingGateways(
 ): readonly ReportedProblem[] {
   if (gatewayApi?.gateways.isKnown !== true) return [];
   const { items, malformed } = gatewayApi.gateways;
-  const known = new Set([...items.map(objectKey), ...malformed.map(({ key }) => key)]);
+  const gatewayKeys = new Set([...items.map(objectKey), ...malformed.map(({ key }) => key)]);
   const isRead = (namespace: string): boolean => (query.namespace ?? namespace) === namespace;
   const sets = gatewayApi.listenerSets.items.map(({ namespace, name, gateway }) => ({
     kind: 'ListenerSet',
@@ -341,7 +348,9 @@ function problemsOfMissingGateways(
     ({ kind, namespace, name, parentRefs }) =>
       parentRefs
         .filter((parent) => parent.group === gatewayType.group && parent.kind === gatewayType.kind)
-        .filter((parent) => isRead(namespace) && isRead(parent.namespace) && !known.has(objectKey(parent)))
+        .filter(
+          (parent) => isRead(namespace) && isRead(parent.namespace) && !gatewayKeys.has(objectKey(parent)),
+        )
         .map((parent) =>
           problemOf(
             'warning',
@@ -352,6 +361,7 @@ function problemsOfMissingGateways(
   );
 }
 
+/** Returns a note for each kind of object that the overview needs and that could not be read. */
 function gapsOfCluster(
   { leases, gatewayApi, ...coreListings }: ClusterObjects,
   { focus }: OverviewQuery,
@@ -369,7 +379,7 @@ function gapsOfCluster(
   const { gateways, classes, routes, listenerSets, ingressClasses, ingresses } = gatewayApi;
   // Most clusters use neither ListenerSets nor Ingresses, so a missing right to read them is a gap only if there is a
   // sign of their use.
-  const hasSets =
+  const usesListenerSets =
     focus?.kind === 'ListenerSet' ||
     gateways.items.some(({ allowedListeners }) => allowedListeners.from !== 'None');
   const hasIngresses =
@@ -380,7 +390,7 @@ function gapsOfCluster(
     gateways,
     ...routes,
     ...(gateways.items.length > 0 ? [classes] : []),
-    ...(hasSets ? [listenerSets] : []),
+    ...(usesListenerSets ? [listenerSets] : []),
     ...(hasIngresses && ingresses ? [ingressClasses, ingresses] : []),
   ];
   return [...gaps, ...listings.flatMap((listing) => gapsOf(listing))];

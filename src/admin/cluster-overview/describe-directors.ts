@@ -18,6 +18,10 @@ export function isRetired({ status }: DirectorRecord): boolean {
   return conditionOf(status.conditions, 'Ready')?.reason === 'Retired';
 }
 
+/**
+ * Describes a director by the status of its Director object. `isAbsent` means that it has stopped reporting, so that
+ * the status is old. The condition `Owner` says whether it is the VRRP master.
+ */
 export function describeDirector(director: DirectorRecord): DirectorOverview {
   const { name, isAbsent, status } = director;
   const { conditions, counts } = status;
@@ -57,6 +61,7 @@ export function problemsOfDirector({
   status: { conditions },
 }: DirectorRecord): readonly ReportedProblem[] {
   const ready = conditionOf(conditions, 'Ready');
+  // ClientsFailing is left out, because it only repeats the problems of services.
   const faults = isAbsent
     ? []
     : conditions.filter(
@@ -64,8 +69,8 @@ export function problemsOfDirector({
           condition !== ready && isFaultCondition(condition) && condition.reason !== clientsFailing,
       );
   // The reason Incomplete only points to the other conditions, so it is left out if one of them is reported.
-  const isReported = ready?.reason === 'Incomplete' && faults.length > 0;
-  const notReady = ready === undefined || ready.status === 'True' || isReported ? [] : [ready];
+  const isReadyRedundant = ready?.reason === 'Incomplete' && faults.length > 0;
+  const notReady = ready === undefined || ready.status === 'True' || isReadyRedundant ? [] : [ready];
   const warnings = warningsOf({ kind: 'Director', name }, conditions).map((warning) => ({
     ...warning,
     directors: [name],
@@ -106,6 +111,7 @@ export function serviceOnDirector(
   if (rejection !== undefined) return withState('NotReady', rejection);
   const programmed = conditionOf(status.conditions, 'Programmed');
   if (programmed === undefined) return withState('Unknown', noReport);
+  // The service has neither a VIP nor an intercepted network.
   if (listVipsOrNetworks(status).length === 0) return withState('NotReady', programmed);
   if (programmed.reason === 'DirectorsPending' || status.counts?.programmed === 0)
     return withState('Unknown', programmed);

@@ -19,8 +19,8 @@ export interface IngressContext {
 type StateAndProblems = NonNullable<RouteRecord['derived']>;
 
 /**
- * The problems that follow from the spec alone. They are computed here, and their events are ignored, unless they also
- * depend on SNAT or on the main Ingress of a canary.
+ * The reasons of problems that follow from the spec of an Ingress. They are computed here, so events with these reasons
+ * are ignored. The events do count if the problem may also depend on SNAT, or on the main Ingress of a canary.
  */
 const specReasons: ReadonlySet<string> = new Set(['IngressClosed', 'PathClosed', 'AnnotationIgnored']);
 
@@ -32,7 +32,7 @@ const admissionReasons: ReadonlySet<string> = new Set([
   'NotAllowedByListeners',
 ]);
 
-/** The usual remedies of these reasons are about fields that an Ingress lacks. */
+/** Remedies for an Ingress. The general remedies for these reasons name fields of routes, which an Ingress lacks. */
 const remedies: Readonly<Record<string, string>> = {
   AnnotationIgnored: 'Follow the message, or look the annotation up in docs/http/ingress-reference.md.',
   BackendNotFound: 'Create the Service, or correct its name and port in the Ingress.',
@@ -120,8 +120,8 @@ function deriveStateOfIngress(
           (hasNoAddress && (isCanary || admissionReasons.has(problem.reason))),
       ),
     );
-  const explained = stateOf(problems, { reason: 'Accepted', message: '' });
-  if (!hasNoAddress || explained.state === 'NotReady') return { explained, problems };
+  const ingressState = stateOf(problems, { reason: 'Accepted', message: '' });
+  if (!hasNoAddress || ingressState.state === 'NotReady') return { explained: ingressState, problems };
   const cause: Problem =
     routes.length === 0
       ? { reason: 'NoRules', message: 'None of its rules gets requests.' }
@@ -132,7 +132,10 @@ function deriveStateOfIngress(
   };
 }
 
-/** A tenant usually may not read the classes. Only an event of our controller then shows that an Ingress is ours. */
+/**
+ * Derives the state of an Ingress from its warning events alone, for a user who may not read IngressClasses, such as a
+ * tenant. Only an event of our controller then shows that the Ingress is ours.
+ */
 function deriveStateFromEvents(object: ObjectRef, warnings: readonly Problem[]): StateAndProblems {
   const problems = warnings
     .filter(isFault)
@@ -145,7 +148,10 @@ function deriveStateFromEvents(object: ObjectRef, warnings: readonly Problem[]):
   return { explained: problems.length === 0 ? unknown : stateOf(problems, unknown), problems };
 }
 
-/** An Ingress without a class is a problem only if nothing serves it. */
+/**
+ * Derives the state of an Ingress whose class is another controller's or does not exist. A missing class is a problem
+ * only if the Ingress has no address, so that nothing serves it.
+ */
 function deriveStateOfForeignIngress(
   object: ObjectRef,
   { className, addresses }: Ingress,

@@ -15,7 +15,7 @@ import type { RouteRecord } from './records.ts';
 
 export interface DescribedListenerSet {
   readonly set: Omit<ListenerSetOverview, 'routes'>;
-  /** They are warnings, because the Gateway and its other listeners are not affected. */
+  /** All are warnings, because the Gateway and its other listeners are not affected. */
   readonly problems: readonly ReportedProblem[];
 }
 
@@ -39,23 +39,21 @@ export function describeListenerSet(record: ListenerSetRecord): DescribedListene
       ? listenerProblems
       : rejections.map((rejection) => problemOf('warning', object, rejection));
   // The CRD's default status has only unknown conditions.
-  const explained = stateOfConditions(
-    status.conditions.filter((condition) => condition.status !== 'Unknown'),
-  );
+  const setState = stateOfConditions(status.conditions.filter((condition) => condition.status !== 'Unknown'));
   return {
     set: {
       object,
       gateway: parent && { kind: parent.kind, namespace: parent.namespace, name: parent.name },
       listeners: describeListeners(record),
-      ...(explained.state === 'Ready' ? stateOf(problems, explained) : explained),
+      ...(setState.state === 'Ready' ? stateOf(problems, setState) : setState),
     },
     problems,
   };
 }
 
 /**
- * Describes a ListenerSet for a view of its own.
- * @param routes before `withGatewaysOfSets` has replaced their references to ListenerSets
+ * Describes a ListenerSet together with its routes, for a user who inspects the ListenerSet itself.
+ * @param routes routes whose references to ListenerSets have not been replaced by references to Gateways
  */
 export function describeListenerSetWithRoutes(
   record: ListenerSetRecord,
@@ -72,7 +70,7 @@ export function describeListenerSetWithRoutes(
 }
 
 /** Replaces each reference to a known ListenerSet, in the spec and in the status, by one to its Gateway. */
-export function withGatewaysOfSets(
+export function resolveListenerSetRefs(
   route: RouteRecord,
   sets: ReadonlyMap<string, ListenerSetRecord>,
 ): RouteRecord {

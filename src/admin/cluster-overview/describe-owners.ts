@@ -23,6 +23,10 @@ import type { RouteRecord } from './records.ts';
 
 const noProblem = { reason: 'Ready', message: 'No problem is known.' } as const;
 
+/**
+ * Describes a LoadBalancer Service.
+ * @param generated the description of the VirtualService that is generated from it, if there is one
+ */
 export function describeService(
   record: ServiceRecord,
   generated: DescribedService | undefined,
@@ -139,15 +143,15 @@ export function describeGateway(
       })),
   );
   const listeners = [...ownListeners, ...setListeners];
-  const described = routes
+  const describedRoutes = routes
     .filter((route) =>
       gatewaysOf(route).some((parent) => parent.namespace === namespace && parent.name === name),
     )
     .map((route) => describeRoute(route, object));
-  const routeOverviews = described.map(({ route }) => route);
+  const routeOverviews = describedRoutes.map(({ route }) => route);
   const problems = problemsOfGateway(object, gateway, {
     listeners: ownListeners,
-    ofRoutes: [...sets, ...described].flatMap((part) => part.problems),
+    ofRoutes: [...sets, ...describedRoutes].flatMap((part) => part.problems),
     generated: generated?.problems ?? [],
   });
   // A failed route makes the Gateway only Degraded, not NotReady, as long as it has other routes. Those may be in
@@ -155,13 +159,14 @@ export function describeGateway(
   const hasOtherRoutes =
     routeOverviews.some(({ state }) => state === 'Ready' || state === 'Degraded') ||
     listeners.some(({ attachedRoutes = 0 }) => attachedRoutes > routeOverviews.length);
-  const explained = stateOf(problems, noProblem);
+  const gatewayState = stateOf(problems, noProblem);
   const isServing =
     hasOtherRoutes && !problems.some((problem) => problem.severity === 'error' && problem.object === object);
-  const state = explained.state === 'NotReady' && isServing ? 'Degraded' : explained.state;
+  const state = gatewayState.state === 'NotReady' && isServing ? 'Degraded' : gatewayState.state;
   const { conditions } = status;
   const l7ListenerCount = gateway.listeners.filter(needsSwitch).length;
-  // Whether all or only some of the Gateway's connections go to L7 switches (HAProxy) instead of pods.
+  // Says what the figures of the Gateway count: connections to L7 switches (HAProxy) on all listeners (`Only`) or on
+  // some (`Some`). It is undefined if all connections go straight to pods.
   const countsSwitches =
     l7ListenerCount === 0 ? undefined : l7ListenerCount === ownListeners.length ? 'Only' : 'Some';
   return {
@@ -172,7 +177,7 @@ export function describeGateway(
       listeners,
       routes: routeOverviews,
       countsSwitches,
-      ...explained,
+      ...gatewayState,
       state,
     },
     problems,
@@ -225,7 +230,7 @@ function unservedOverview(
   };
 }
 
-/** An object that is not ours is a problem only if nothing else serves it. */
+/** Describes a Service or Gateway that is not ours. It is a problem only if nothing else serves it. */
 function describeForeignService(
   base: ServiceOverview,
   isServed: boolean,

@@ -31,7 +31,10 @@ export interface DescribedRoute {
 const noPodsRemedy =
   "Check that the Service's selector matches pods, and why they are not ready: kubectl describe pod NAME";
 
-/** @param gateway `namespace/name` */
+/**
+ * Returns a `parentRef` that names a whole Gateway. `written` is empty, because the reference is in no route's spec.
+ * @param gateway `namespace/name`
+ */
 export function parentRefTo(gateway: string): ParentRef {
   const { namespace = '', name } = parseObjectKey(gateway);
   const { group, kind } = gatewayType;
@@ -52,6 +55,7 @@ export function gatewaysOf({
 export function describeRoute(record: RouteRecord, parent?: ObjectRef): DescribedRoute {
   const { kind, namespace, name, hostnames, backends, parents, derived } = record;
   const object = { kind, namespace, name };
+  // Only an Ingress has `derived`: a state that is computed from its spec and events, because it has no conditions.
   if (derived !== undefined)
     return { route: { object, hostnames, backends, ...derived.explained }, problems: derived.problems };
   const conditions = parents
@@ -64,30 +68,33 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
           (parentRef['namespace'] ?? namespace) === parent.namespace),
     )
     .flatMap((parentStatus) => parentStatus.conditions);
+  // Our own condition BackendsReady is False if a backend has no ready pod or is invalid. With the reason `some`, every
+  // rule still has a backend that serves.
   const { type, reasons } = backendsReady;
-  const podsCondition = conditionOf(conditions, type, 'False');
-  const severity = podsCondition === undefined || podsCondition.reason === reasons.some ? 'warning' : 'error';
-  const explained = stateOfConditions(conditions.filter((condition) => condition.type !== type));
-  const isInvalid = podsCondition?.reason === reasons.invalid;
+  const backendsNotReady = conditionOf(conditions, type, 'False');
+  const severity =
+    backendsNotReady === undefined || backendsNotReady.reason === reasons.some ? 'warning' : 'error';
+  const routeState = stateOfConditions(conditions.filter((condition) => condition.type !== type));
+  const isInvalid = backendsNotReady?.reason === reasons.invalid;
   const problems = [
-    ...(podsCondition === undefined || isInvalid
+    ...(backendsNotReady === undefined || isInvalid
       ? []
       : [
           {
-            ...problemOf(severity, object, { ...podsCondition, reason: reasons.none }),
+            ...problemOf(severity, object, { ...backendsNotReady, reason: reasons.none }),
             remedy: noPodsRemedy,
           },
         ]),
-    ...(isFailed(explained) ? [problemOf(isInvalid ? 'error' : 'warning', object, explained)] : []),
+    ...(isFailed(routeState) ? [problemOf(isInvalid ? 'error' : 'warning', object, routeState)] : []),
     ...findShadowing(object, conditions),
   ];
-  const [worst = explained] = [
+  const [worst = routeState] = [
     ...problems.map(({ severity: level, reason, message }): ExplainedState => ({
       state: level === 'error' ? 'NotReady' : 'Degraded',
       reason,
       message,
     })),
-    explained,
+    routeState,
   ].toSorted(compareStates);
   return { route: { object, hostnames, backends, ...worst }, problems };
 }
@@ -101,8 +108,8 @@ function findShadowing(object: ObjectRef, conditions: readonly Condition[]): rea
   const [first] = accepted;
   const isShadowed =
     conditions.filter(({ type }) => type === shadowedConditionType).length === accepted.length ||
-    // A controller of release 0.3.0 does not write the condition `shadowedConditionType`, and says so only in the message of
-    // Accepted.
+    // A controller of release 0.3.0 does not write the condition Shadowed. It only ends the message of Accepted with a
+    // fixed text.
     accepted.every(({ message }) => message.includes(shadowedAdvice));
   return first !== undefined && isShadowed
     ? [problemOf('warning', object, { reason: 'Shadowed', message: first.message })]
@@ -130,8 +137,10 @@ export function describeRouteWithParents(record: RouteRecord, context: RouteCont
     return { object, state, reason, message };
   });
   // The Gateways of other controllers do not count.
-  const known = parents.filter(({ state }) => state !== 'Unknown');
-  const [{ state, reason, message } = route] = (known.length > 0 ? known : parents).toSorted(compareStates);
+  const ourParents = parents.filter(({ state }) => state !== 'Unknown');
+  const [{ state, reason, message } = route] = (ourParents.length > 0 ? ourParents : parents).toSorted(
+    compareStates,
+  );
   return { ...route, state, reason, message, parents };
 }
 

@@ -17,6 +17,7 @@ export type FailedChecks = ReadonlyMap<
   readonly (DirectorStatus['failing'][number] & { readonly director: string })[]
 >;
 
+/** Collects the failed checks of all directors, except those that have stopped reporting (`isAbsent`). */
 export function collectFailedChecks(directors: readonly DirectorRecord[]): FailedChecks {
   return Map.groupBy(
     directors
@@ -93,7 +94,7 @@ export function problemsOfChecks(
     const { reason = 'Failing', cause = reason } = failed[0] ?? {};
     const servers = [...new Set(failed.map((failure) => failure.realServer))];
     const directors = [...new Set(failed.map(({ director }) => director))];
-    const message = `The health check of ${listSome(servers)} fails on ${listSome(directors)}: ${cause}.`;
+    const message = `The health check of ${formatShortList(servers)} fails on ${formatShortList(directors)}: ${cause}.`;
     return { severity, object, directors, reason, message, since: failed[0]?.since };
   });
 }
@@ -122,7 +123,7 @@ export function warningsOfRealServer(realServer: RealServerRecord): readonly Rep
   ];
 }
 
-function listSome(names: readonly string[]): string {
+function formatShortList(names: readonly string[]): string {
   const more = names.length > 3 ? ` and ${formatCount(names.length - 3, 'other')}` : '';
   return `${names.slice(0, 3).join(', ')}${more}`;
 }

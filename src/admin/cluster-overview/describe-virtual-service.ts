@@ -18,7 +18,7 @@ import {
 import { conditionOf, stateOf, notReconciled, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
 
-/** A service with its problems, causes first. */
+/** A service with its problems. A problem that causes others comes before them. */
 export interface DescribedService {
   readonly service: ServiceOverview;
   readonly problems: readonly ReportedProblem[];
@@ -43,6 +43,7 @@ export function describeVirtualService(
     virtualServices: [metadata.name],
     ...stateOf(problems, conditionOf(conditions, 'Ready') ?? { reason: 'Ready', message: '' }),
     requested: summarizeSpec(spec),
+    // A service for networks has no VIP, and shows its networks here instead.
     addresses: listVipsOrNetworks(status).map(({ ip, pool }) => ({ ip, pool })),
     ports: status.ports.map(formatPort),
     scheduler: spec.scheduler,
@@ -84,7 +85,7 @@ function problemsOf(
   // Without an address, directors and servers do not matter yet.
   if (rejection !== undefined && listVipsOrNetworks(status).length === 0)
     return [problemOf('error', object, rejection)];
-  const inUse = conditionOf(conditions, 'AddressInUse', 'True');
+  const addressInUse = conditionOf(conditions, 'AddressInUse', 'True');
   const programmed = conditionOf(conditions, 'Programmed', 'False');
   // Directors report one after the other. Once the first has programmed the service, the wait for the others is only a
   // warning.
@@ -97,11 +98,12 @@ function problemsOf(
   const clientsFailing = conditionOf(conditions, 'ClientsServed', 'False');
   const isOutage = clientsFailing !== undefined && blocksReady(clientsFailing, conditions);
   return [
-    ...[rejection, inUse].flatMap((condition) =>
+    ...[rejection, addressInUse].flatMap((condition) =>
       condition === undefined ? [] : problemOf('error', object, condition),
     ),
-    // Directors do not program a VIP that is in use, so that condition would repeat AddressInUse.
-    ...(programmed === undefined || (inUse !== undefined && programmed.reason === 'AddressInUse')
+    // Directors do not program a VIP that another host uses, so the condition Programmed would only repeat
+    // AddressInUse.
+    ...(programmed === undefined || (addressInUse !== undefined && programmed.reason === 'AddressInUse')
       ? []
       : [problemOf(isRollingOut ? 'warning' : 'error', object, programmed)]),
     ...(clientsFailing === undefined
@@ -116,14 +118,17 @@ function problemsOf(
   ];
 }
 
-/** A controller before 0.4.0 has no LoadSourcesAvailable, and shows a failed source only by these reasons. */
+/**
+ * The reasons of WeightsFromLoad that mean that a source of load has failed. A controller before 0.4.0 does not write
+ * the condition LoadSourcesAvailable, and shows such a failure only in this way.
+ */
 const noLoadReasons: ReadonlySet<string> = new Set([
   'StaleMetrics',
   'FewFreshMetrics',
   'NoConnectionReadings',
 ]);
 
-/** The reasons that only say that RealServers give no endpoints. The RealServers say why. */
+/** The reasons of a VirtualService that only say that it has no endpoints. The statuses of its RealServers say why. */
 const noEndpointReasons: ReadonlySet<string> = new Set(['NoRealServers', 'NoneServing']);
 
 function problemsOfServers(
@@ -138,9 +143,11 @@ function problemsOfServers(
     ...problemsOfChecks(realServer, checks, severity),
     ...problemsOfRealServer(realServer, severity),
   ]);
-  const isReported =
+  const isConditionRedundant =
     available.reason === 'Serving' ||
     (available.reason === 'ServingWithWarnings' && conditionOf(conditions, 'Warnings') !== undefined) ||
     (causes.length > 0 && noEndpointReasons.has(available.reason));
-  return isReported ? causes : [...causes, problemOf(severity, objectRefOf(virtualService), available)];
+  return isConditionRedundant
+    ? causes
+    : [...causes, problemOf(severity, objectRefOf(virtualService), available)];
 }

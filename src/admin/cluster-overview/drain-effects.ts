@@ -92,7 +92,7 @@ export function virtualServiceOf(
  * Lists the servers of a RealServer that still serve after the drain. Statuses may not yet show this drain or the one
  * before it, so specs and the pods' drain annotations count too.
  */
-function listRemaining(
+function listRemainingServers(
   realServer: RealServerRecord,
   drained: DrainTarget,
   snapshot: DrainSnapshot,
@@ -140,7 +140,7 @@ export function findUnserved(drained: DrainTarget, snapshot: DrainSnapshot): rea
     hasPort(realServer, port) &&
     realServer.spec.weight > 0 &&
     realServer.spec.state !== 'Drained' &&
-    (isTruncated(realServer) || listRemaining(realServer, drained, snapshot, port).length > 0);
+    (isTruncated(realServer) || listRemainingServers(realServer, drained, snapshot, port).length > 0);
   return findAffectedRealServers(drained, snapshot).flatMap((realServer) => {
     const virtualService = virtualServiceOf(realServer, snapshot);
     if (virtualService === undefined) return [];
@@ -155,7 +155,7 @@ export function findUnserved(drained: DrainTarget, snapshot: DrainSnapshot): rea
 
 /**
  * Says why a drained pod still gets new clients.
- * @param l7Services the pod's Services that are backends of an L7 switch
+ * @param l7Services the pod's Services that are backends of an L7 switch (HAProxy)
  */
 export function findDrainBypasses(
   drained: DrainTarget,
@@ -167,7 +167,9 @@ export function findDrainBypasses(
   const viaNodes = findAffectedRealServers(drained, snapshot).flatMap((realServer) => {
     const virtualService = virtualServiceOf(realServer, snapshot);
     if (virtualService?.spec.forwarding.deliverTo !== 'Node') return [];
-    if (!listRemaining(realServer, drained, snapshot).some(({ nodeName }) => nodeName === pod.nodeName))
+    if (
+      !listRemainingServers(realServer, drained, snapshot).some(({ nodeName }) => nodeName === pod.nodeName)
+    )
       return [];
     return `The pod still gets clients of ${formatObjectRef(ownerOf(virtualService))}, because its node chooses among its pods. Drain node/${pod.nodeName} instead.`;
   });
@@ -205,14 +207,19 @@ export function isDrainPropagated(drained: DrainTarget, realServer: RealServerRe
   if (drained.kind === 'RealServer') return true;
   const { endpoints } = realServer.status;
   const drainedEndpoints = endpoints.filter((endpoint) => isDrainedServer(drained, endpoint));
-  // A truncated status lists draining endpoints first. If it lacks the drained one, that may still serve unless even
-  // the last listed endpoint does not.
-  const shown =
+  // A truncated status lists draining endpoints first. If it lacks the drained endpoint and its last endpoint serves,
+  // the drained one may still serve too. So the last listed endpoint is tested in its place.
+  const testedEndpoints =
     drainedEndpoints.length === 0 && isTruncated(realServer) ? endpoints.slice(-1) : drainedEndpoints;
-  return shown.every(({ phase, checkFailure }) => phase !== 'Serving' && checkFailure === undefined);
+  return testedEndpoints.every(
+    ({ phase, checkFailure }) => phase !== 'Serving' && checkFailure === undefined,
+  );
 }
 
-/** @returns undefined if no director reports a drain of these addresses */
+/**
+ * Returns a message about the connections to these servers that directors are still draining.
+ * @returns undefined if no director reports a drain of these addresses
+ */
 export function describeConnections(
   ips: ReadonlySet<string>,
   { directors }: DrainSnapshot,

@@ -41,14 +41,17 @@ import {
   type RealServerRecord,
   type RouteRecord,
 } from './records.ts';
-import { errorOf, Watches } from './watches.ts';
+import { errorOfListing, Watches } from './watches.ts';
 
 export interface DrainProgress {
   readonly kind: 'draining' | 'drained' | 'failed';
   readonly message: string;
 }
 
-/** The resource versions that contain the drain. */
+/**
+ * The resource versions of the RealServers or RealServerSlices that first contain the drain. A director has begun the
+ * drain once it has programmed these versions.
+ */
 type Versions = readonly (readonly [kind: 'realServers' | 'realServerSlices', version: string])[];
 
 /** How long after its timeout a drain may still be in a kernel or in HAProxy. */
@@ -60,9 +63,13 @@ export class DrainWatch {
   readonly #drained: DrainTarget;
   readonly #watches: Watches;
   readonly #parsePod = podParser();
-  /** An address stays here when its pod goes, because directors may still have its connections. */
+  /**
+   * The addresses of the drained servers. An address stays here when its pod is deleted, because directors may still
+   * have its connections.
+   */
   readonly #ips = new Set<string>();
-  #versions: Versions | undefined;
+  #drainVersions: Versions | undefined;
+  /** When all directors were first seen to have begun the drain. The drain timeout counts from here. */
   #beganMs: number | undefined;
 
   constructor(connection: ClusterConnection, drained: DrainTarget) {
@@ -94,11 +101,11 @@ export class DrainWatch {
    */
   async readProgress(): Promise<DrainProgress> {
     const drained = this.#drained;
-    const { snapshot, l7Backends, needed, areDirectorsKnown } = await this.#read();
-    const forbidden = needed.find(isForbidden);
-    if (forbidden !== undefined) throw errorOf(forbidden);
+    const { snapshot, l7Backends, requiredListings, areDirectorsKnown } = await this.#read();
+    const forbidden = requiredListings.find(isForbidden);
+    if (forbidden !== undefined) throw errorOfListing(forbidden);
     const waiting = (message: string): DrainProgress => ({ kind: 'draining', message });
-    if (needed.some(({ failure }) => failure !== undefined))
+    if (requiredListings.some(({ failure }) => failure !== undefined))
       return waiting('The API server does not respond. Retrying.');
     if (isDrainLifted(drained, snapshot)) return { kind: 'failed', message: 'Another user ended the drain.' };
     if (findDrainBypasses(drained, snapshot, l7Backends.services).length > 0)
@@ -121,14 +128,16 @@ export class DrainWatch {
     this.#beganMs ??= nowMs;
     const connections = describeConnections(this.#ips, snapshot);
     if (connections !== undefined) return waiting(connections);
-    const isCounted =
+    const areConnectionsCounted =
       areDirectorsKnown &&
       snapshot.directors.every(({ status }) => (status.counts?.drains ?? 0) <= status.drains.length) &&
       (drained.kind === 'Pod' || !affected.some(isTruncated));
-    const uncounted = services.filter(({ spec }) => !isCounted || spec.forwarding.deliverTo === 'Node');
+    const uncountedServices = services.filter(
+      ({ spec }) => !areConnectionsCounted || spec.forwarding.deliverTo === 'Node',
+    );
     const timeoutsMs = [
       ...l7Backends.timeoutsMs,
-      ...uncounted.map(({ spec }) => spec.drain.timeoutSeconds * 1000),
+      ...uncountedServices.map(({ spec }) => spec.drain.timeoutSeconds * 1000),
     ];
     const endMs = this.#beganMs + Math.max(...timeoutsMs) + graceMs;
     if (nowMs >= endMs) return { kind: 'drained', message: 'The drain has ended.' };
@@ -153,8 +162,8 @@ export class DrainWatch {
    * not be taken for the end of the drain.
    */
   async #isBehind(affected: readonly RealServerRecord[], { directors }: DrainSnapshot): Promise<boolean> {
-    this.#versions ??= await this.#readVersions(affected);
-    return this.#versions.some(([kind, version]) =>
+    this.#drainVersions ??= await this.#readVersions(affected);
+    return this.#drainVersions.some(([kind, version]) =>
       directors.some(({ status }) => compareVersions(status.programmedThrough?.[kind] ?? '0', version) < 0),
     );
   }
@@ -214,7 +223,7 @@ export class DrainWatch {
     ].filter((listing) => listing !== undefined);
     return {
       snapshot,
-      needed: requiredListings,
+      requiredListings,
       areDirectorsKnown,
       l7Backends: await this.#readL7Backends(snapshot),
     };
@@ -258,7 +267,10 @@ export class DrainWatch {
   }
 }
 
-/** An Ingress counts unless it is known to be another controller's. */
+/**
+ * Whether our controller serves a route. An Ingress, which alone has a `derived` state, counts unless its class is
+ * missing or is known to be another controller's.
+ */
 function isOurRoute({ derived, parents }: RouteRecord): boolean {
   if (derived !== undefined) return !['OtherClass', 'ClassNotFound'].includes(derived.explained.reason);
   return parents.some(({ controllerName }) => controllerName === gatewayControllerName);

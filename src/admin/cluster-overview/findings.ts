@@ -21,7 +21,8 @@ export function problemOf(
 }
 
 /**
- * Derives a state from problems. The first outage gives the reason, or else the first error, or else the first warning.
+ * Derives a state from problems. The first error that takes the object out of service gives the reason, or else the
+ * first other error, or else the first warning.
  * @param healthy the reason and message if there is no problem
  */
 export function stateOf(
@@ -40,8 +41,8 @@ export function stateOf(
 }
 
 /**
- * The errors PortDown and ClaimedByAnotherHost are no outage: other clients are still served, and the condition Ready
- * stays true.
+ * Whether a problem takes its object out of service. The errors PortDown and ClaimedByAnotherHost do not: other clients
+ * are still served, and the condition Ready stays true.
  */
 function isOutage({ severity, reason }: ReportedProblem): boolean {
   return severity === 'error' && reason !== 'PortDown' && reason !== 'ClaimedByAnotherHost';

@@ -18,17 +18,22 @@ import { resolveNamedPorts } from './named-ports.ts';
 import type { LiveFiguresOptions } from './live-figures.ts';
 import type { ClusterObjects } from './read-cluster.ts';
 import { readRealServer, type RouteRecord } from './records.ts';
-import { StatsFeed, type StatsSender } from './stats-feed.ts';
+import { StatsFeed, type StatsSource } from './stats-feed.ts';
 import { gapsOf, type Watches } from './watches.ts';
 
-type Listeners = readonly ListenerResponses[];
+/** The HTTP response counts of one L7 switch pod, for each listener. */
+type SwitchResponses = readonly ListenerResponses[];
 
-/** Adds what only `inspect` shows of a Gateway or route: the pods of its backends, and what the L7 switches count. */
+/**
+ * Adds what only `inspect` shows of a Gateway or route: the pods of its backends, and the HTTP responses that the L7
+ * switches (HAProxy) have counted. Whatever cannot be read is noted in the `gaps` of the overview.
+ */
 export class GatewayDetails {
   readonly #options: LiveFiguresOptions;
   readonly #watches: Watches;
   readonly #signal: AbortSignal;
-  #feeds = new Map<string, StatsFeed<Listeners>>();
+  /** Each feed runs `lvs-operator stats` in one L7 switch pod. */
+  #feeds = new Map<string, StatsFeed<SwitchResponses>>();
 
   constructor(options: LiveFiguresOptions, watches: Watches, signal: AbortSignal) {
     this.#options = options;
@@ -36,7 +41,7 @@ export class GatewayDetails {
     this.#signal = signal;
   }
 
-  /** Never rejects. */
+  /** Adds the details of `focus`, the object that the user inspects. Never rejects. */
   async addTo(overview: Overview, objects: ClusterObjects, { focus }: OverviewQuery): Promise<Overview> {
     if (focus === undefined) return overview;
     const records = new Map(
@@ -50,7 +55,7 @@ export class GatewayDetails {
     const [pods, numberedBackends, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, routes),
       resolveNamedPorts(this.#watches, routes),
-      this.#askSwitches([service.object]),
+      this.#readSwitchResponses([service.object]),
     ]);
     const detailed = withResponses(
       { ...service, routes: service.routes.map(pods.addTo) },
@@ -73,7 +78,7 @@ export class GatewayDetails {
     const [pods, numberedBackends, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, [record]),
       resolveNamedPorts(this.#watches, [record]),
-      this.#askSwitches(hasResponses ? gatewaysOf(record) : []),
+      this.#readSwitchResponses(hasResponses ? gatewaysOf(record) : []),
     ]);
     const namespaces = [...new Set(gatewaysOf(record).map(({ namespace }) => namespace))];
     const gateways = await Promise.all(
@@ -91,34 +96,34 @@ export class GatewayDetails {
    * Reads the response counts of some Gateways from the pods of the L7 switch. The pods are found through the generated
    * RealServers, so that a tenant cannot pass its own pods off as L7 switches.
    */
-  async #askSwitches(
+  async #readSwitchResponses(
     gateways: readonly ObjectRef[],
-  ): Promise<{ readonly switches: readonly Listeners[]; readonly gaps: readonly MissingData[] }> {
+  ): Promise<{ readonly switches: readonly SwitchResponses[]; readonly gaps: readonly MissingData[] }> {
     const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
     if (timeoutMs === 0) return { switches: [], gaps: [] };
-    const focus = gateways.map(objectKey);
+    const gatewayKeys = gateways.map(objectKey);
     const listings = await Promise.all(
       [...new Set(gateways.map(({ namespace }) => namespace))].map((namespace) =>
         this.#watches.read(realServerType, readRealServer, { namespace }),
       ),
     );
-    const [oldFeeds, newFeeds] = [this.#feeds, new Map<string, StatsFeed<Listeners>>()];
+    const [oldFeeds, newFeeds] = [this.#feeds, new Map<string, StatsFeed<SwitchResponses>>()];
     for (const realServer of listings.flatMap(({ items }) => items)) {
       const { metadata, spec, status } = realServer;
       const namespace = spec.serviceRef?.namespace ?? metadata.namespace;
       const isOfGateway =
         isOwnerOfType(gatewayType, metadata.controller) &&
-        focus.includes(objectKey({ namespace: metadata.namespace, name: metadata.controller.name }));
+        gatewayKeys.includes(objectKey({ namespace: metadata.namespace, name: metadata.controller.name }));
       if (!isOfGateway || !isSwitchServer(objectRefOf(realServer))) continue;
       for (const { podName: name, phase, checkFailure } of status.endpoints) {
-        const key = JSON.stringify([name, focus]);
+        const key = JSON.stringify([name, gatewayKeys]);
         if (name === undefined || (phase === 'Excluded' && checkFailure === undefined) || newFeeds.has(key))
           continue;
-        const sender = switchStatsSender({ namespace, name }, focus);
+        const source = switchStatsSource({ namespace, name }, gatewayKeys);
         newFeeds.set(
           key,
           oldFeeds.get(key) ??
-            new StatsFeed({ connection, sender, timeoutMs, intervalMs, signal: this.#signal }),
+            new StatsFeed({ connection, source, timeoutMs, intervalMs, signal: this.#signal }),
         );
       }
     }
@@ -135,17 +140,18 @@ export class GatewayDetails {
 
 const gapSubject = 'responses of the L7 switch';
 
-function switchStatsSender(
-  pod: StatsSender<Listeners>['pod'],
-  focus: readonly string[],
-): StatsSender<Listeners> {
+/** Describes how to run `lvs-operator stats` in an L7 switch pod, and how to parse its output. */
+function switchStatsSource(
+  pod: StatsSource<SwitchResponses>['pod'],
+  gatewayKeys: readonly string[],
+): StatsSource<SwitchResponses> {
   return {
     title: `L7 switch ${pod.name}`,
-    about: { subject: gapSubject },
+    gapFields: { subject: gapSubject },
     pod,
     container: 'switch',
     // The control socket of an L7 switch is in a folder of the chart's state directory.
-    args: formatStatsArguments({ detail: 'Statuses', focus }).toSpliced(
+    args: formatStatsArguments({ detail: 'Statuses', focus: gatewayKeys }).toSpliced(
       1,
       0,
       '--state-dir=/var/lib/lvs-operator/switch',
@@ -153,7 +159,7 @@ function switchStatsSender(
     parse: (line) => {
       try {
         const { schemaVersion, listeners } = fieldsOf(JSON.parse(line));
-        return schemaVersion === 1 && Array.isArray(listeners) ? (listeners as Listeners) : undefined;
+        return schemaVersion === 1 && Array.isArray(listeners) ? (listeners as SwitchResponses) : undefined;
       } catch {
         return undefined;
       }

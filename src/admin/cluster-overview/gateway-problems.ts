@@ -14,7 +14,7 @@ export interface GatewayParts {
   readonly generated: readonly ReportedProblem[];
 }
 
-/** The reasons of generated objects that only say that there are no pods. */
+/** The reasons with which a VirtualService or RealServer only says that there are no pods. */
 export const noPodReasons: ReadonlySet<string> = new Set([
   'NoReadyPods',
   'NoEndpointServes',
@@ -29,9 +29,9 @@ export function problemsOfGateway(
   parts: GatewayParts,
 ): readonly ReportedProblem[] {
   const gatewayProblems = ownProblems(object, gateway, parts);
-  // A listener repeats the Gateway's error, unless it has a fault of its own.
+  // A listener that only repeats an error of the Gateway is left out.
   const errors = gatewayProblems.filter(({ severity }) => severity === 'error');
-  const failed = parts.listeners
+  const failedListeners = parts.listeners
     .filter(isFailed)
     .filter(
       ({ reason, message }) =>
@@ -40,7 +40,7 @@ export function problemsOfGateway(
           reason !== 'Invalid' &&
           !errors.some((error) => error.message.includes(message))),
     );
-  const listenerProblems = [...Map.groupBy(failed, ({ message }) => message).values()].flatMap(
+  const listenerProblems = [...Map.groupBy(failedListeners, ({ message }) => message).values()].flatMap(
     (sameMessage) =>
       sameMessage.slice(0, 1).map(({ reason, message }) => {
         const names = sameMessage.map(({ name }) => name).join(', ');
@@ -72,6 +72,9 @@ function hasFailedSwitchListener(
   );
 }
 
+/**
+ * Returns the problems of the Gateway itself, including those that it inherits from its VirtualService and RealServers.
+ */
 function ownProblems(
   object: ObjectRef,
   { generation, status }: GatewayRecord,
@@ -99,17 +102,26 @@ function ownProblems(
   return [problemOf('error', object, { ...programmed, reason, message }), ...inherited];
 }
 
-/** Whether a listener or a route already names the cause of a generated object's problem. */
+/**
+ * Whether a listener or a route already names the cause of a problem of the Gateway's VirtualService or RealServers.
+ */
 function isReportedElsewhere(
   { object, reason, severity }: ReportedProblem,
   { listeners, ofRoutes }: GatewayParts,
 ): boolean {
-  const isOfSwitches = object !== undefined && isSwitchServer(object);
-  const isClosed = hasFailedSwitchListener(listeners, ['UnsupportedProtocol', 'NoResources', 'Pending']);
-  if (isClosed && (isOfSwitches || reason === 'NoneUp' || reason === 'PortDown' || noPodReasons.has(reason)))
+  const isAboutSwitchPods = object !== undefined && isSwitchServer(object);
+  const isSwitchUnavailable = hasFailedSwitchListener(listeners, [
+    'UnsupportedProtocol',
+    'NoResources',
+    'Pending',
+  ]);
+  if (
+    isSwitchUnavailable &&
+    (isAboutSwitchPods || reason === 'NoneUp' || reason === 'PortDown' || noPodReasons.has(reason))
+  )
     return true;
-  if (isOfSwitches) return false;
-  // A backend without pods is left to its route, which knows whether clients need that backend.
+  if (isAboutSwitchPods) return false;
+  // The route reports a backend without pods, because only it knows whether clients need that backend.
   if (noPodReasons.has(reason))
     return severity === 'warning' || ofRoutes.some((problem) => problem.severity === 'error');
   return ofRoutes.some((problem) => problem.reason === reason);

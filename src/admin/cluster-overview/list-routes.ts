@@ -1,6 +1,6 @@
 import { objectKey } from '#base';
 import { routesOfIngresses } from './describe-ingresses.ts';
-import { withGatewaysOfSets } from './describe-listener-sets.ts';
+import { resolveListenerSetRefs } from './describe-listener-sets.ts';
 import type { ClusterObjects } from './read-cluster.ts';
 import type { RouteRecord } from './records.ts';
 
@@ -14,7 +14,7 @@ export function listRoutes(
   const sets = new Map(listenerSets.items.map((set) => [objectKey(set), set]));
   const classes = ingressClasses.isKnown ? ingressClasses.items : undefined;
   return [
-    ...routes.flatMap(({ items }) => items).map((route) => withGatewaysOfSets(route, sets)),
+    ...routes.flatMap(({ items }) => items).map((route) => resolveListenerSetRefs(route, sets)),
     ...routesOfIngresses(ingresses?.items ?? [], { classes, events: events.items, nowMs }),
   ];
 }

@@ -16,7 +16,7 @@ import {
 } from '#overview';
 import { isForbidden } from './read-cluster.ts';
 import { readDirectorPod } from './records.ts';
-import { StatsFeed, type FeedResult, type StatsSender } from './stats-feed.ts';
+import { StatsFeed, type FeedResult, type StatsSource } from './stats-feed.ts';
 import { gapsOf, withNamespaceHint, type Watches } from './watches.ts';
 
 export interface LiveFiguresOptions {
@@ -25,18 +25,19 @@ export interface LiveFiguresOptions {
   readonly directorNamespace: string | undefined;
   /** How long a director may take to respond. With 0, no director is asked. */
   readonly liveTimeoutMs: number;
-  /** Set for a series of readings, for which each director sends a stream. */
+  /** Set for repeated readings. Each director then streams its figures at this interval. */
   readonly intervalMs?: number;
 }
 
+/** Names what is missing in a `MissingData`, the overview's note on something that could not be read. */
 const gapSubject = 'live figures';
 
 /** The chart's default namespace of the directors. It is tried if the user may not list pods in all namespaces. */
 const usualNamespace = 'lvs-directors';
 
 /**
- * Reads the live figures of all directors at once, by running `lvs-operator stats` in their pods. It serves one reading
- * or a series of them.
+ * Reads the live figures (the kernel's current counters and weights) of all directors at once, by running `lvs-operator
+ * stats` in their pods. It serves one reading or a series of them.
  */
 export class LiveFigures {
   readonly #options: LiveFiguresOptions;
@@ -50,7 +51,10 @@ export class LiveFigures {
     this.#signal = signal;
   }
 
-  /** Adds the figures, and a gap for each director that sends none. Never rejects. */
+  /**
+   * Adds the figures, and a gap for each director that sends none. `focus` is the object that the user inspects, and
+   * `detail` says how much is wanted of all other services. Never rejects.
+   */
   async addTo(overview: Overview, { detail, focus }: OverviewQuery): Promise<Overview> {
     const { connection, liveTimeoutMs: timeoutMs, intervalMs } = this.#options;
     const service = focus && findService(overview, focus);
@@ -62,7 +66,7 @@ export class LiveFigures {
       fallbackFocus.length > 0 ||
       focus?.kind === 'Director';
     if (!needsFigures || timeoutMs === 0) return overview;
-    const { running, gaps } = await this.#findRunning();
+    const { running, gaps } = await this.#findRunningPods();
     if (running === undefined) return { ...overview, gaps: [...overview.gaps, ...gaps] };
     const query = {
       detail,
@@ -81,7 +85,7 @@ export class LiveFigures {
           oldFeeds.get(key) ??
           new StatsFeed({
             connection,
-            sender: directorSender(director, pod, query),
+            source: directorStatsSource(director, pod, query),
             timeoutMs,
             intervalMs,
             signal: this.#signal,
@@ -104,7 +108,7 @@ export class LiveFigures {
     const subject = 'connections';
     if (liveTimeoutMs === 0)
       return [{ subject, reason: 'Unreadable', message: 'With --live-timeout=0, no director is asked.' }];
-    const { running, gaps } = await this.#findRunning();
+    const { running, gaps } = await this.#findRunningPods();
     if (running === undefined) return gaps;
     if (directors.length === 0)
       return [{ subject, reason: 'NotRunning', message: 'There is no Director that you may list.' }];
@@ -114,9 +118,9 @@ export class LiveFigures {
       const args = ['stats', `--connections=${JSON.stringify(query)}`];
       const feed = new StatsFeed({
         connection,
-        sender: {
+        source: {
           title: `Director ${director}`,
-          about: { subject, director },
+          gapFields: { subject, director },
           pod,
           container: 'director',
           args,
@@ -137,7 +141,7 @@ export class LiveFigures {
     await Promise.all([...this.#feeds.values()].map((feed) => feed.close()));
   }
 
-  async #findRunning() {
+  async #findRunningPods() {
     const pods = await this.#readPods();
     if (!pods.isKnown)
       return { gaps: gapsOf(pods, gapSubject).map((gap) => withNamespaceHint(gap, 'director')) };
@@ -158,14 +162,14 @@ export class LiveFigures {
   }
 }
 
-function directorSender(
+function directorStatsSource(
   director: string,
-  pod: StatsSender<DirectorStats>['pod'],
+  pod: StatsSource<DirectorStats>['pod'],
   query: StatsQuery,
-): StatsSender<DirectorStats> {
+): StatsSource<DirectorStats> {
   return {
     title: `Director ${director}`,
-    about: { subject: gapSubject, director },
+    gapFields: { subject: gapSubject, director },
     pod,
     container: 'director',
     args: formatStatsArguments(query),

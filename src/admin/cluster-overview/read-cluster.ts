@@ -62,7 +62,7 @@ export const usualNamespace = 'lvs-system';
 
 export type ClusterObjects = Awaited<ReturnType<typeof readCluster>>;
 
-/** Reads every kind that the overview shows. */
+/** Reads every kind that the overview shows. `focus` is the object that the user inspects, if any. */
 export async function readCluster(
   watches: Watches,
   { namespace, focus }: OverviewQuery,
@@ -84,12 +84,12 @@ export async function readCluster(
 
 /**
  * Reads the controller's events.
- * @param needsAll whether to try all namespaces first. Ingresses of any namespace may use a Gateway, and report their
- * problems only as events.
+ * @param tryAllNamespaces is set for a Gateway, because Ingresses of any namespace may use it, and report their
+ * problems only as events
  */
-export async function readEvents(watches: Watches, namespace: string | undefined, needsAll: boolean) {
+export async function readEvents(watches: Watches, namespace: string | undefined, tryAllNamespaces: boolean) {
   const fieldSelector = `reportingComponent=${apiGroup}/controller`;
-  const all = needsAll ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
+  const all = tryAllNamespaces ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
   return all?.isKnown === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
 }
 
@@ -102,30 +102,37 @@ async function readLeases(watches: Watches, { controllerNamespace, leaseName }: 
   return usualLeases.items.length > 0 ? usualLeases : leases;
 }
 
-/** @param focus the kind of the inspected object */
+/**
+ * Reads the objects of the Gateway API and the Ingresses.
+ * @param inspectedKind the kind of the object that the user inspects, if any
+ */
 export async function readGatewayApi(
   watches: Watches,
   namespace: string | undefined,
-  focus: string | undefined,
+  inspectedKind: string | undefined,
 ) {
   // Objects of any namespace may attach to a Gateway or a ListenerSet.
-  const isOfParent = focus === gatewayType.kind || focus === listenerSetType.kind;
-  const read = async <T>(type: ResourceType, parse: (object: KubeObject) => T, needsAll = isOfParent) => {
-    const all = needsAll ? await watches.read(type, parse, {}) : undefined;
+  const isParentInspected = inspectedKind === gatewayType.kind || inspectedKind === listenerSetType.kind;
+  const read = async <T>(
+    type: ResourceType,
+    parse: (object: KubeObject) => T,
+    tryAllNamespaces = isParentInspected,
+  ) => {
+    const all = tryAllNamespaces ? await watches.read(type, parse, {}) : undefined;
     return all?.isKnown === true ? all : watches.read(type, parse, { namespace });
   };
   const [gateways, classes, routes, listenerSets, ingressClasses] = await Promise.all([
     watches.read(gatewayType, parseGateway, { namespace }),
     watches.read(gatewayClassType, parseGatewayClass),
     Promise.all(routeTypes.map((type) => read(type, readRoute))),
-    read(listenerSetType, parseListenerSet, isOfParent || focus?.endsWith('Route') === true),
+    read(listenerSetType, parseListenerSet, isParentInspected || inspectedKind?.endsWith('Route') === true),
     watches.read(ingressClassType, parseIngressClass),
   ]);
   const mayHaveOurClass =
     !ingressClasses.isKnown ||
     ingressClasses.items.some(({ controller }) => controller === ingressController);
   const ingresses =
-    mayHaveOurClass || focus === ingressType.kind ? await read(ingressType, parseIngress) : undefined;
+    mayHaveOurClass || inspectedKind === ingressType.kind ? await read(ingressType, parseIngress) : undefined;
   return { gateways, classes, routes, listenerSets, ingressClasses, ingresses };
 }
 

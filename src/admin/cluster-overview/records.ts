@@ -45,6 +45,7 @@ export function readDirector(object: KubeObject) {
   const resource = parserOf('Director')(object);
   return {
     name: resource.metadata.name,
+    // The controller marks a director that has stopped reporting, so that its status is old.
     isAbsent: isMarkedAbsent(resource),
     status: readDirectorStatus(resource),
   };
@@ -81,7 +82,8 @@ export function formatBackend(ref: BackendRef): string {
 
 export function readLease({ metadata, spec }: KubeObject) {
   const { holderIdentity, leaseDurationSeconds, renewTime } = fieldsOf(spec);
-  // The API server stamps managed fields by its own clock, whereas renewTime has that of the controller's node.
+  // The API server stamps managed fields by its own clock, whereas renewTime comes from the clock of the controller's
+  // node.
   const stamps = listOf(metadata['managedFields']).flatMap((entry) => textOf(fieldsOf(entry)['time']) ?? []);
   const times = stamps.length > 0 ? stamps : [textOf(renewTime) ?? ''];
   return {

@@ -4,15 +4,15 @@ import { isKubeError, LineSplitter } from '#kube';
 import type { MissingData } from '#overview';
 import { forbiddenGap } from './watches.ts';
 
-/** Live figures, or a gap that says why they are missing from the overview. */
+/** The output of `lvs-operator stats`, or a gap: a note for the overview that says why the output is missing. */
 export type FeedResult<Stats> = { readonly stats: Stats } | { readonly gap: MissingData };
 
-/** A director or an L7 switch. */
-export interface StatsSender<Stats> {
+/** The pod of a director or an L7 switch in which `lvs-operator stats` runs, and how to run and parse that command. */
+export interface StatsSource<Stats> {
   /** Such as `Director node-1`. */
   readonly title: string;
-  /** What is missing without its figures. */
-  readonly about: Pick<MissingData, 'subject' | 'director'>;
+  /** What the overview lacks if the command fails. */
+  readonly gapFields: Pick<MissingData, 'subject' | 'director'>;
   readonly pod: Pick<DirectorPodRecord, 'namespace' | 'name'>;
   readonly container: string;
   /** The arguments of `lvs-operator` for one reading. */
@@ -23,8 +23,8 @@ export interface StatsSender<Stats> {
 
 export interface StatsFeedOptions<Stats> {
   readonly connection: ClusterConnection;
-  readonly sender: StatsSender<Stats>;
-  /** How long the sender may take for a reading. */
+  readonly source: StatsSource<Stats>;
+  /** How long the pod may take for a reading. */
   readonly timeoutMs: number;
   /** If undefined, there is one reading. */
   readonly intervalMs: number | undefined;
@@ -33,11 +33,11 @@ export interface StatsFeedOptions<Stats> {
 
 /** A container runtime may let a program run on after its client has gone, so each stream ends by itself. */
 const streamMs = 60_000;
-/** The wait after a failure. It is long because each attempt starts a process in the sender's pod. */
+/** The wait after a failure. It is long because each attempt starts a process in the pod. */
 const retryMs = 10_000;
 const maxLineBytes = 256 * 1024 * 1024;
 
-/** The newest live figures of one sender, from `lvs-operator stats` in its pod. */
+/** Runs `lvs-operator stats` in one pod through exec, and keeps its newest output. */
 export class StatsFeed<Stats> {
   readonly #options: StatsFeedOptions<Stats>;
   readonly #closed = new AbortController();
@@ -78,15 +78,15 @@ export class StatsFeed<Stats> {
 
   /** @returns why the program failed. Never rejects. */
   async #exec(): Promise<{ readonly gap: MissingData } | undefined> {
-    const { connection, sender, timeoutMs, intervalMs = 0, signal } = this.#options;
-    const { pod, container } = sender;
+    const { connection, source, timeoutMs, intervalMs = 0, signal } = this.#options;
+    const { pod, container } = source;
     const timeout = new AbortController();
     let cancel = connection.timers.after(timeoutMs, () => timeout.abort());
     let hasParsedLine = false;
     const splitter = new LineSplitter(maxLineBytes);
     const onOutput = (chunk: Buffer): void => {
       for (const line of splitter.push(chunk)) {
-        const stats = line.kind === 'line' ? sender.parse(line.text) : undefined;
+        const stats = line.kind === 'line' ? source.parse(line.text) : undefined;
         if (stats === undefined) continue;
         hasParsedLine = true;
         this.#newest = { stats };
@@ -108,7 +108,7 @@ export class StatsFeed<Stats> {
       if (/there is no command "stats"|Unknown option '--connections/.test(failure ?? ''))
         return this.#gap(
           'Unsupported',
-          `is too old to send ${sender.about.subject === 'connections' ? 'connections' : 'live figures'}. Upgrade it.`,
+          `is too old to send ${source.gapFields.subject === 'connections' ? 'connections' : 'live figures'}. Upgrade it.`,
         );
       if (failure !== undefined)
         return this.#gap('NotResponding', `does not respond: ${failure.slice(0, 500)}`);
@@ -122,7 +122,7 @@ export class StatsFeed<Stats> {
       if (this.#closed.signal.aborted || signal.aborted) return undefined;
       if (timeout.signal.aborted)
         return this.#gap('NotResponding', `did not respond within ${timeoutMs / 1000} s.`);
-      const denial = await findDenial(connection, sender);
+      const denial = await findExecDenial(connection, source);
       if (denial !== undefined) return { gap: denial };
       const why = isKubeError(error) ? error.answer : formatErrorForUser(error);
       return this.#gap(
@@ -135,17 +135,17 @@ export class StatsFeed<Stats> {
   }
 
   #command(): readonly string[] {
-    const { sender, intervalMs } = this.#options;
+    const { source, intervalMs } = this.#options;
     const stream =
       intervalMs === undefined
         ? []
         : [`--interval=${intervalMs / 1000}`, `--count=${Math.ceil(streamMs / intervalMs) + 1}`];
-    return ['lvs-operator', ...sender.args.toSpliced(1, 0, ...stream)];
+    return ['lvs-operator', ...source.args.toSpliced(1, 0, ...stream)];
   }
 
   #gap(reason: MissingData['reason'], detail: string): { readonly gap: MissingData } {
-    const { about, title } = this.#options.sender;
-    return { gap: { ...about, reason, message: `${title} ${detail}` } };
+    const { gapFields, title } = this.#options.source;
+    return { gap: { ...gapFields, reason, message: `${title} ${detail}` } };
   }
 }
 
@@ -153,9 +153,9 @@ export class StatsFeed<Stats> {
  * Asks the API server whether the user may exec in the pod, because a rejected WebSocket does not say why. The
  * WebSocket is opened by GET, so exec needs the verb `get`, and since Kubernetes 1.35 `create` too.
  */
-async function findDenial(
+async function findExecDenial(
   { client }: ClusterConnection,
-  { pod: { namespace, name }, about }: StatsSender<unknown>,
+  { pod: { namespace, name }, gapFields }: StatsSource<unknown>,
 ): Promise<MissingData | undefined> {
   const isDenied = async (verb: string): Promise<boolean> => {
     const resourceAttributes = { verb, resource: 'pods', subresource: 'exec', namespace, name };
@@ -170,6 +170,7 @@ async function findDenial(
     return fieldsOf(fieldsOf(review)['status'])['allowed'] === false;
   };
   for (const verb of ['get', 'create'])
-    if (await isDenied(verb)) return forbiddenGap(about.subject, { verb, resource: 'pods/exec', namespace });
+    if (await isDenied(verb))
+      return forbiddenGap(gapFields.subject, { verb, resource: 'pods/exec', namespace });
   return undefined;
 }

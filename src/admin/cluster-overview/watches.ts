@@ -24,7 +24,7 @@ interface Failure {
 }
 
 const ignore = (): void => {};
-/** The watches log nothing, because their failures are shown as gaps in the overview. */
+/** The watches log nothing, because the overview itself reports their failures. */
 const noLog: Logger = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => noLog };
 
 /** Starts a watch when a kind is first read, and serves later reads from the store of that watch. */
@@ -126,7 +126,7 @@ export function forbiddenGap(
 }
 
 /** @returns the error for a listing without which nothing can be shown */
-export function errorOf(listing: Listing<unknown>): LvsError {
+export function errorOfListing(listing: Listing<unknown>): LvsError {
   const message = gapsOf(listing)[0]?.message ?? listing.failure?.message ?? 'The reading was cancelled.';
   const hint = listing.failure?.kind === 'Forbidden' ? { hint: 'Choose a namespace of yours with -n.' } : {};
   return new LvsError(listing.failure?.code ?? 'LVS_KUBE_UNREACHABLE', message, hint);

@@ -8,7 +8,7 @@ import { findDaemonProgram } from '#runtime';
 import { isEnabledUnit } from './check-programs.ts';
 import { error, ok, warning, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
 /** Checks what the BGPPeers of this host need, and repeats what a running director says of their sessions. */
 export function checkBgp({

@@ -4,7 +4,7 @@ import { IpvsClient, readHashBits, recommendedHashBits } from '#ipvs';
 import { loadLibc } from '#netlink';
 import { readConntrack, readText } from '#runtime';
 import { ok, warning, type CheckOutcome } from './finding.ts';
-import { hasNetAdmin, type CheckContext } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './check-context.ts';
 
 /**
  * With fewer than 2^17 buckets in the IPVS connection table, a few thousand short connections a second make its hash

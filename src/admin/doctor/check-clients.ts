@@ -2,9 +2,9 @@ import { formatCount, lookUpReason, objectKey } from '#base';
 import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '#director';
 import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import { hasNetAdmin, type CheckContext } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './check-context.ts';
 
-/** Repeats what the running director knows of its clients, and the warnings of its plan. */
+/** Repeats what the status of the running director says: whether clients are served, and its warnings about objects. */
 export function checkClients(context: CheckContext): readonly CheckOutcome[] {
   const { value: status, problem } = readRunningStatus(context.stateDirectory);
   if (problem !== undefined) return [skipped(`Whether clients are served is unknown: ${problem}`)];
@@ -21,6 +21,7 @@ export function checkClients(context: CheckContext): readonly CheckOutcome[] {
 function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly CheckOutcome[] {
   const faults = [
     ...conditions
+      // `notObserved` is the reason that a director gives if it cannot sample the clients' traffic.
       .filter(({ reason }) => reason === conntrackFull || reason === notObserved)
       .map(({ reason, message }) =>
         (reason === notObserved ? warning : error)(message, lookUpReason(reason).remedy ?? ''),

@@ -1,7 +1,7 @@
 import { isFaultCondition } from '#api';
 import { error, ok, skipped, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
 /** Repeats what a running director has observed of the VRRP election, such as a split brain. */
 export function checkElection({

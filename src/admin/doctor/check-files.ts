@@ -7,9 +7,12 @@ import { groupResources, NetworkMounts, readDirectorConfiguration } from '#manif
 import { findDirectorOf } from '#restart';
 import { errnoOf } from '#runtime';
 import { error, ok, skipped, outcomeOf, warning, type CheckOutcome } from './finding.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
-/** After an error, the other checks go on with the defaults. */
+/**
+ * Reads and checks the director's configuration file. After an error it returns the defaults, so that the other checks
+ * can go on.
+ */
 export function checkConfiguration(file: string | undefined): {
   readonly configuration: DirectorConfiguration;
   readonly outcome: CheckOutcome;
@@ -62,19 +65,19 @@ export function checkManifests(
 }
 
 export function checkStateDirectory({ stateDirectory, configuration, isRoot }: CheckContext): CheckOutcome {
-  const elsewhere = 'Name another directory with --state-dir.';
+  const otherDirectoryHint = 'Name another directory with --state-dir.';
   const mount = NetworkMounts.ofThisHost().find(stateDirectory);
   if (mount !== undefined)
     return (configuration.failover === undefined ? warning : error)(
       `${stateDirectory} is on ${mount.type}, where a stalled server blocks the director and keepalived.`,
-      `Use a local file system. ${elsewhere}`,
+      `Use a local file system. ${otherDirectoryHint}`,
     );
   const pid = findDirectorOf(stateDirectory);
   if (pid !== undefined) return ok(`A director (pid ${pid}) is running with ${stateDirectory}.`);
   let existingAncestor = resolve(stateDirectory);
   while (!existsSync(existingAncestor)) existingAncestor = dirname(existingAncestor);
   if (!statSync(existingAncestor).isDirectory())
-    return error(`${existingAncestor} is not a directory.`, elsewhere);
+    return error(`${existingAncestor} is not a directory.`, otherDirectoryHint);
   try {
     accessSync(existingAncestor, constants.W_OK);
     return ok(`${stateDirectory} ${existsSync(stateDirectory) ? 'is writable' : 'can be created'}.`);
@@ -83,7 +86,7 @@ export function checkStateDirectory({ stateDirectory, configuration, isRoot }: C
       return skipped(`This user cannot write to ${existingAncestor}.`);
     return error(
       `${existingAncestor} cannot be written (${errnoOf(cause)}).`,
-      `Make it writable. ${elsewhere}`,
+      `Make it writable. ${otherDirectoryHint}`,
     );
   }
 }

@@ -3,13 +3,14 @@ import { extendHistory, noHistory, planWithoutHost, readLedgerOnly } from '#dire
 import { inspectFirewalls, warnOfFirewall, type inspectIptables } from '#host-network';
 import { observeNetwork } from './check-network.ts';
 import { warning, type CheckOutcome } from './finding.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
 const maxWarnings = 20;
 
 /**
  * Predicts the director's warnings about the iptables firewall, also while a director of an earlier release runs. A
- * node of a cluster has no manifests, so there the ports come from the kernel (`claims`).
+ * node of a cluster has no manifests, so there the VIPs and ports come from the kernel (`claims`). `otherFirewalls` are
+ * those of the iptables backend (legacy or nft) that the director does not use.
  */
 export function checkFirewall(
   { configuration, resources, stateDirectory }: CheckContext,
@@ -19,10 +20,12 @@ export function checkFirewall(
   const planned =
     resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
   const servicePlans = [...(planned?.acceptedServices.plans.values() ?? [])];
+  // A director remembers which interfaces it has seen. A single check has only the present ones.
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
   const firewallAnalysis = inspectFirewalls(firewalls, {
     ...interfaces,
     other,
+    // Whether the director opens the ports of its services in the firewall.
     passesCatchAlls: configuration.firewall === 'Manage',
   });
   if (servicePlans.length + claims.length === 0) {

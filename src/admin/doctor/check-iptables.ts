@@ -5,7 +5,7 @@ import { modulesNotFound } from './check-kernel.ts';
 import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { findAbsentModules, findModule } from './kernel-modules.ts';
 import { readRunningStatus } from './running-status.ts';
-import { hasNetAdmin, type CheckContext } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './check-context.ts';
 
 /** The matches and targets of `host-network/rules`. */
 const extensions =
@@ -26,6 +26,8 @@ export function checkIptables(context: CheckContext): readonly CheckOutcome[] {
     // Without modprobe, as in a container, a built-in nf_tables is unknown.
     ['loaded', 'unknown'].includes(findModule('nf_tables')),
   );
+  // `firewalls` are nftables chains that drop by default. `otherFirewalls` are the rules in the iptables backend that
+  // the director does not use.
   const { backend, isInstalled, firewalls, otherFirewalls, unreadableTables } = inspection;
   if (!isInstalled)
     return [
@@ -77,12 +79,13 @@ function checkModules(backend: NetfilterBackend, mayFallBack: boolean): CheckOut
   const choice = `The director uses iptables-${backend}.`;
   if (!isKnown) return { ...modulesNotFound, message: `${choice} ${modulesNotFound.message}` };
   if (absent.length === 0) return ok(choice);
-  const lack = `The kernel cannot load ${absent.join(', ')}`;
+  const missingModulesText = `The kernel cannot load ${absent.join(', ')}`;
   const other = backend === 'nft' ? 'legacy' : 'nft';
   const isOtherComplete = findAbsentModules(modulesOfBackend[other]).absent.length === 0;
-  if (isOtherComplete && mayFallBack) return ok(`${lack}, so the director falls back to iptables-${other}.`);
+  if (isOtherComplete && mayFallBack)
+    return ok(`${missingModulesText}, so the director falls back to iptables-${other}.`);
   return warning(
-    `${choice} ${lack}, so some rules would be refused.`,
+    `${choice} ${missingModulesText}, so some rules would be refused.`,
     isOtherComplete ? `${remedy} Or set "netfilter: Auto" in the director configuration.` : remedy,
   );
 }

@@ -7,7 +7,7 @@ import { loadLibc } from '#netlink';
 import { errnoOf, readText } from '#runtime';
 import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { findAbsentModules } from './kernel-modules.ts';
-import { hasNetAdmin, type CheckContext } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './check-context.ts';
 
 /** include/uapi/linux/capability.h */
 const capabilityBits = { CAP_NET_ADMIN: 12, CAP_NET_RAW: 13, CAP_SETGID: 6 };
@@ -77,13 +77,13 @@ export function checkSchedulers({ resources }: CheckContext): CheckOutcome {
   if (!isKnown) return modulesNotFound;
   const missing: readonly string[] = schedulerNames.filter((name) => absent.includes(schedulerModule(name)));
   const available = `Available: ${schedulerNames.filter((name) => !missing.includes(name)).join(', ') || 'none'}.`;
-  const used = missing.filter((name) =>
+  const usedButMissing = missing.filter((name) =>
     resources?.virtualServices.some(({ spec }) => spec.scheduler === name),
   );
-  if (used.length > 0)
+  if (usedButMissing.length > 0)
     return error(
-      `The manifests use ${used.join(', ')}, which this kernel lacks. ${available}`,
-      `${remedyFor(used)} Or choose another scheduler.`,
+      `The manifests use ${usedButMissing.join(', ')}, which this kernel lacks. ${available}`,
+      `${remedyFor(usedButMissing)} Or choose another scheduler.`,
     );
   if (missing.includes('wlc'))
     return warning(

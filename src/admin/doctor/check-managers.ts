@@ -14,13 +14,17 @@ export interface ManagedHost {
   readonly root: string;
 }
 
+/** The interfaces that the director creates. */
 const ownDevices: readonly string[] = [routedVipDevice, ringTunnel.device, ...Object.values(nodePathDevices)];
-/** A file hides those of the same name in earlier folders. */
+/** The folders of systemd's configuration. A file in a later folder hides one of the same name in an earlier folder. */
 const systemdFolders = ['/usr/lib', '/usr/local/lib', '/run', '/etc'].map((folder) => `${folder}/systemd`);
-const foreignSettings = ['ManageForeignRoutes', 'ManageForeignRoutingPolicyRules'];
+const foreignRouteSettings = ['ManageForeignRoutes', 'ManageForeignRoutingPolicyRules'];
 
-/** Names the network managers, and the settings that keep them off our addresses, routes and devices. */
-export function checkManagers(host: ManagedHost): readonly CheckOutcome[] {
+/**
+ * Checks whether a network manager (systemd-networkd, NetworkManager or ifupdown) would remove the director's
+ * addresses, routes or interfaces, and names the settings that prevent it.
+ */
+export function checkManagerSettings(host: ManagedHost): readonly CheckOutcome[] {
   const outcomes = [
     ...(host.processes.includes('systemd-network') ? checkNetworkd(host) : []),
     ...(host.processes.includes('NetworkManager') ? [checkNetworkManager(host)] : []),
@@ -51,7 +55,9 @@ function checkNetworkd({ links, uplinks, root }: ManagedHost): readonly CheckOut
     );
   });
   const settings = readUnit(root, 'networkd.conf');
-  const missing = foreignSettings.filter((key) => !/^(no|false|off|0)$/i.test(readSetting(settings, key)));
+  const missing = foreignRouteSettings.filter(
+    (key) => !/^(no|false|off|0)$/i.test(readSetting(settings, key)),
+  );
   if (managed.length > 0 && missing.length > 0)
     outcomes.push(
       warning(

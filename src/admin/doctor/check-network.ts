@@ -8,26 +8,32 @@ import {
   type ObservedAddress,
   type ObservedLink,
 } from '#host-network';
-import { checkManagers } from './check-managers.ts';
+import { checkManagerSettings } from './check-managers.ts';
 import { listForeignProcesses } from './check-programs.ts';
 import { ok, outcomeOf, warning, type CheckOutcome } from './finding.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
 export interface Network {
   readonly links: readonly ObservedLink[];
-  /** Those of the host itself, without our VIPs. */
+  /** The host's own addresses, without our VIPs. */
   readonly addresses: readonly ObservedAddress[];
   readonly defaultRoutes: readonly DefaultRoute[];
 }
 
 /** Needs no privileges. @throws LvsError LVS_LIBC_UNAVAILABLE, LVS_NETLINK_SOCKET */
 export function observeNetwork(): Network {
-  const link = openHostNetwork();
+  const hostNetwork = openHostNetwork();
   try {
-    const addresses = link.observeAddresses().filter(({ protocol }) => protocol !== vipAddressProtocol);
-    return { links: link.observeLinks(), addresses, defaultRoutes: link.routes.listRoutes().defaultRoutes };
+    const addresses = hostNetwork
+      .observeAddresses()
+      .filter(({ protocol }) => protocol !== vipAddressProtocol);
+    return {
+      links: hostNetwork.observeLinks(),
+      addresses,
+      defaultRoutes: hostNetwork.routes.listRoutes().defaultRoutes,
+    };
   } finally {
-    link.close();
+    hostNetwork.close();
   }
 }
 
@@ -48,12 +54,13 @@ export function checkNetworkManagers(
   { configuration }: CheckContext,
   { links, addresses }: Network,
 ): readonly CheckOutcome[] {
-  // Gateway addresses can be on an interface that is no configured uplink.
+  // The address of a Gateway can be on an interface that is not a configured uplink, so all possible uplinks are
+  // checked.
   const uplinks = computeUplinks(links, addresses, { ...configuration, uplinks: undefined }).map(
     ({ name }) => name,
   );
   uplinks.push(...(configuration.uplinks ?? []).map((uplink) => uplink.interface));
-  return checkManagers({
+  return checkManagerSettings({
     links,
     uplinks: [...new Set(uplinks)],
     processes: listForeignProcesses(),
@@ -80,7 +87,7 @@ export function checkFailover(
     assertSameNetwork(directors, vrrpInterface);
     return outcomes;
   } catch (thrown) {
-    // Directors in different networks are right if all VIPs are routed.
+    // This is only a warning, because directors may be in different networks if all VIPs are routed.
     const outcome = outcomeOf(thrown);
     return [...outcomes, outcome.status === 'ok' ? outcome : { ...outcome, status: 'warning' }];
   }

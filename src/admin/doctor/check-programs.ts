@@ -4,9 +4,9 @@ import { likelyWriter } from '#plan';
 import { findDaemonProgram, readText } from '#runtime';
 import { oldHaproxyWarning, readHaproxyVersion } from '#switch';
 import { error, ok, warning, type CheckOutcome } from './finding.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
-/** Units that would program IPVS at the next boot. The one of ipvsadm first empties the table. */
+/** The systemd units that would program IPVS at the next boot. ipvsadm.service first empties the table. */
 const competingUnits = ['keepalived', 'ldirectord', 'ipvsadm'];
 
 export function checkKeepalived({ configuration }: CheckContext): CheckOutcome {
@@ -46,7 +46,7 @@ export function checkCompetingPrograms(interfaces: readonly string[]): readonly 
     ...processes.map((name) => likelyWriter({ interfaces: [], processes: [name] })),
   ];
   const running = writers.flatMap((writer) => {
-    // `likelyWriter` returns "PROGRAM; REMEDY".
+    // `likelyWriter` recognises a program that changes IPVS by its interface or process, and returns "PROGRAM; REMEDY".
     const [program, remedy] = writer?.split('; ') ?? [];
     if (remedy === undefined) return [];
     return warning(

@@ -17,7 +17,7 @@ import { checkFailover, checkNetworkManagers, checkUplinks, observeNetwork } fro
 import { checkHaproxy, checkKeepalived, checkCompetingPrograms } from './check-programs.ts';
 import { checkScripts } from './check-scripts.ts';
 import { error, runCheck, type CheckResult, type CheckOutcome } from './finding.ts';
-import type { CheckContext } from './subject.ts';
+import type { CheckContext } from './check-context.ts';
 
 export interface ExamineOptions {
   readonly configurationFile: string | undefined;
@@ -25,7 +25,7 @@ export interface ExamineOptions {
   readonly stateDirectory: string;
 }
 
-/** Runs every check. Each gives at least one finding. */
+/** Runs every check of `doctor`. Each gives at least one result. */
 export function examineHost(options: ExamineOptions): readonly CheckResult[] {
   if (type() !== 'Linux')
     return [

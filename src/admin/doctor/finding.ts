@@ -32,7 +32,7 @@ export function outcomeOf(
   return error(thrown.message, thrown.hint ?? remedy);
 }
 
-/** A check that fails does not stop the others. */
+/** Runs a check, and turns an LvsError into an outcome, so that a check that fails does not stop the others. */
 export function runCheck(check: () => CheckOutcome | readonly CheckOutcome[]): readonly CheckOutcome[] {
   try {
     return [check()].flat();

@@ -5,7 +5,10 @@ import { readText } from '#runtime';
 /** Unknown: the modules of this kernel are not visible, as in a container. */
 export type ModuleState = 'loaded' | 'loadable' | 'missing' | 'disabled' | 'unknown';
 
-/** Finds out whether the kernel has a module or could load it. The director's own probes would load it. */
+/**
+ * Finds out whether the kernel has a module or could load it, without loading it. The director's own tests of kernel
+ * features cannot be used for this, because they make the kernel load the module.
+ */
 export function findModule(name: string): ModuleState {
   if (existsSync(`/sys/module/${name}`)) return 'loaded';
   // This is the program that the kernel runs to load a module on demand.

@@ -1,4 +1,7 @@
-/** The probes that a director sends for a new service, each sent once. */
+/**
+ * Sends the probes that a director would send for a new service, each once: the health check of a server, and the ARP
+ * or neighbour probe for a VIP.
+ */
 import type { HealthCheckSpec } from '#api';
 import { isInCidr, type IpAddress, type Timers } from '#base';
 import { computeUplinks } from '#director';
@@ -19,7 +22,8 @@ export async function tryHealthCheck(
   if (spec === undefined) return ok ? undefined : voidReasons.Misconfigured;
   const outcome = await probeOnce(spec, target, check.timeoutSeconds * 1000, timers);
   if (outcome.kind === 'passed') return undefined;
-  // A void probe says nothing about the server, for example because the check is misconfigured.
+  // The outcome `void` means that the probe says nothing about the server, for example because the check is
+  // misconfigured.
   if (outcome.kind === 'void') return voidReasons[outcome.reason];
   return `${failureReasons[outcome.reason]}${outcome.status === undefined ? '' : ` (${outcome.status})`}`;
 }
@@ -33,15 +37,15 @@ export async function findVipHolder(
   { configuration, timers }: TrialOptions,
 ): Promise<string | undefined> {
   if (configuration.addressCheck === 'Off') return undefined;
-  const link = openHostNetwork();
+  const hostNetwork = openHostNetwork();
   try {
-    const bindings = computeUplinks(link.observeLinks(), link.observeAddresses(), configuration)
+    const bindings = computeUplinks(hostNetwork.observeLinks(), hostNetwork.observeAddresses(), configuration)
       .filter(({ subnets }) => subnets.some((subnet) => isInCidr(vip, subnet)))
       .map(({ name }) => ({ vip, device: name, announce: true }));
-    link.probeForVips(bindings);
+    hostNetwork.probeForVips(bindings);
     await new Promise<void>((resolve) => void timers.after(replyTimeoutMs, resolve));
-    return [...link.listProbeReplies(bindings).values()][0];
+    return [...hostNetwork.listProbeReplies(bindings).values()][0];
   } finally {
-    link.close();
+    hostNetwork.close();
   }
 }

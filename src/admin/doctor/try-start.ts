@@ -11,7 +11,7 @@ import { checkFailover, checkUplinks, observeNetwork, type Network } from './che
 import { checkKeepalived } from './check-programs.ts';
 import { checkScript } from './check-scripts.ts';
 import { error, outcomeOf, runCheck, type CheckOutcome } from './finding.ts';
-import { hasNetAdmin, type CheckContext } from './subject.ts';
+import { hasNetAdmin, type CheckContext } from './check-context.ts';
 
 export type TrialOptions = Omit<PreviewOptions, 'stateDirectory'>;
 
@@ -61,7 +61,7 @@ function runStartChecks(context: CheckContext): readonly CheckOutcome[] {
     ...[checkIpvs, checkSchedulers, checkIptables, checkKeepalived]
       .flatMap((check) => runCheck(() => check(context)))
       .filter(({ status }) => status === 'error'),
-    ...[checkUplinks, checkFailover, checkTakeover].flatMap((check) =>
+    ...[checkUplinks, checkFailover, checkAdoption].flatMap((check) =>
       runCheck(() => check(context, network)),
     ),
     ...(context.configuration.scripts ?? []).flatMap(checkScript),
@@ -69,9 +69,10 @@ function runStartChecks(context: CheckContext): readonly CheckOutcome[] {
 }
 
 /**
- * Checks that the interfaces in the configuration exist, and that failover can move the addresses of `adoptAddresses`.
+ * Checks that the interfaces in the configuration exist, and that failover can move the addresses of `adoptAddresses`,
+ * which are VIPs that the host already has.
  */
-function checkTakeover(
+function checkAdoption(
   { configuration: { failover, virtualRouting = [] } }: CheckContext,
   { links, addresses }: Network,
 ): readonly CheckOutcome[] {

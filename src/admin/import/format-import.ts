@@ -3,6 +3,7 @@ import { formatYaml } from '#manifests';
 import type { ImportInput, ImportResult, ImportedObject } from './importer.ts';
 import { escapeControls, formatLocation, type Note } from './notes.ts';
 
+/** How each kind of note is labelled in the output. The kind `remark` only informs. */
 const labels = { dropped: 'not imported', changed: 'changed', remark: 'note' } as const;
 const commentWidth = 118;
 

@@ -20,7 +20,8 @@ export interface ImportInput {
   readonly file: SourceFile;
   readonly files: SourceFiles;
   /** Returns what iptables-save and ip6tables-save print on this host, or undefined if it may not read that. */
-  readonly savePacketRules?: (() => string | undefined) | undefined;
+  readonly readIptablesSave?: (() => string | undefined) | undefined;
+  /** Whether the manifests are for the folder of a standalone host, or for a Kubernetes cluster. */
   readonly target: 'files' | 'cluster';
   /** The namespace of VirtualServices and RealServers. */
   readonly namespace: string;
@@ -38,6 +39,7 @@ export interface Manifest {
 
 export interface ImportedObject {
   readonly manifest: Manifest;
+  /** Where the source describes this object. */
   readonly at: SourceLocation;
   /** Printed as comments above the object. */
   readonly notes: readonly Note[];

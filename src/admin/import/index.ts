@@ -1,9 +1,10 @@
 /**
  * import: converts the configuration of other load balancers into the objects of `api`.
  *
- * Each source has an importer, and those of LVS tables share the model in `table`. Whatever has no equivalent becomes a
- * note with file and line, and a broken source gives an error and no result. Every object is checked before it is
- * printed. Importers run nothing, read only through the functions that they are given, and know nothing of the director.
+ * Each source has an importer, and those that describe an IPVS table share the model in `table`. Whatever has no
+ * equivalent becomes a note with file and line, and a broken source gives an error and no result. Every object is
+ * checked before it is printed. Importers run nothing, read only through the functions that they are given, and know
+ * nothing of the director.
  */
 export { formatImport, formatNotes } from './format-import.ts';
 export type { ImportInput, ImportResult, Importer, SourceFiles } from './importer.ts';

@@ -20,13 +20,17 @@ export function leaveOutObjects(
   const objects = result.objects.filter((object) => {
     const why = findRejection(object);
     if (why === undefined) return true;
-    notes.push(...object.notes, droppedNote(object.at, `${nameOf(object.manifest)} is left out: ${why}`));
+    notes.push(
+      ...object.notes,
+      droppedNote(object.at, `${formatManifestName(object.manifest)} is left out: ${why}`),
+    );
     return false;
   });
   return { objects, notes };
 }
 
-export function nameOf({ kind, metadata }: Pick<Manifest, 'kind' | 'metadata'>): string {
+/** Returns the kind and name of a manifest for a message, such as `VirtualService web`. */
+export function formatManifestName({ kind, metadata }: Pick<Manifest, 'kind' | 'metadata'>): string {
   return metadata === undefined ? kind : `${kind} ${metadata.name}`;
 }
 

@@ -21,7 +21,7 @@ export const networkCommands: Readonly<Record<string, readonly [string, ...strin
 
 export const logLines = 5000;
 
-/** The files of a support bundle. All pass the redactor when they are packed. */
+/** The files of a support bundle. When they are packed, the redactor removes secrets from all of them. */
 export class Bundle {
   readonly redactor = new Redactor();
   /** What could not be read, and why. */

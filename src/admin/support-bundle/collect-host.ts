@@ -13,8 +13,9 @@ type Paths = Readonly<Partial<Record<'config' | 'manifests', string | undefined>
 const sysctlFolder = '/proc/sys/net/ipv4/vs';
 
 /**
- * Adds the status, configuration, manifests, network state and journal of this host to the bundle. Paths that the user
- * has `named` take precedence, then those of the running director, then the defaults of the package (`packaged`).
+ * Adds the status, configuration, manifests, network state and journal of this host to the bundle. For the
+ * configuration and the manifests, the paths that the user has given (`named`) take precedence, then those of the
+ * running director, then the defaults of the package (`packaged`).
  */
 export async function collectHost(
   bundle: Bundle,
@@ -51,6 +52,7 @@ export async function collectHost(
   );
 }
 
+/** Reads `--config` and `--manifests` from the command line of the running director. */
 function readPathsOf(pid: number | undefined): Paths {
   try {
     const args = readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0');
@@ -64,7 +66,7 @@ function readPathsOf(pid: number | undefined): Paths {
   }
 }
 
-/** Parsing drops comments, which may hold old passwords. */
+/** Returns the redacted YAML documents of a file. Parsing drops comments, which may hold old passwords. */
 function readDocuments({ redactor }: Bundle, path: string): unknown {
   const file = readTextFile(path);
   if (!file.ok) return file.message;

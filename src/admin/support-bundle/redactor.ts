@@ -18,10 +18,10 @@ const harmlessField = new RegExp(
  * The fields that are kept with all that is below them: statuses, labels and selectors. They only pass through `scrub`.
  */
 const harmlessTree = /^(?:status|labels|matchLabels|selector|nodeSelector|resources)$/;
-/** Nothing below these is kept, whatever its name or type. */
+/** The fields below which no text or number is kept, whatever the names of the inner fields. */
 const secretTree =
   /^(?:data|stringData|binaryData|command|env|send|payload|expect|body|value)$|(?:pass\w*|token|secret|key)$/i;
-const addresses =
+const addressText =
   /^(?:(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f]{0,4}(?::[\da-f]{0,4}){2,7})(?:\/\d{1,3}$|-|$)){1,2}$/i;
 /** A URL path with short parts, such as /api/v1, is kept. A path with a token in it has long parts. */
 const plainPath = /^(?:\/[a-z._-]{0,12}\d?){1,6}$/;
@@ -29,10 +29,10 @@ const plainPath = /^(?:\/[a-z._-]{0,12}\d?){1,6}$/;
 const harmlessFlag =
   /^--(?:log-\w+|lease-[\w-]+|max-[\w-]+|[\w-]*(?:namespace|name|file|dir|pid|scheduler)|identity|listen|config|on-stop|access-log|haproxy|quotas|chart-objects|director-nodes)=/;
 /**
- * An annotation that is a sentence in plain language. Its ordinary words (`plainWords`) are not hidden from logs, which
- * use the same words and never quote the annotation.
+ * Matches an annotation that is a sentence in plain language. The annotation is masked, but its ordinary words
+ * (`plainWords`) are not removed from logs, which use the same words and never quote the annotation.
  */
-const sentence = /^[\p{L}\p{N}.,:()'-]+(?: [\p{L}\p{N}.,:()'-]+){2,}$/u;
+const plainSentence = /^[\p{L}\p{N}.,:()'-]+(?: [\p{L}\p{N}.,:()'-]+){2,}$/u;
 const plainWords = /(?<!\S)\p{L}\p{Ll}{1,11}(?=[.,:]?(?: |$))/gu;
 /** The strings and comments of PromQL, also if they are not closed. */
 const queryTexts = /"(?:\\.|[^"])*"?|'(?:\\.|[^'])*'?|`[^`]*`?|#.*/g;
@@ -46,9 +46,9 @@ const secretPatterns = [
   /((?:password|passwd|token|secret|api[_-]?key)(?:=|\\?": ?\\?"))[^\s"\\]+/gi,
   /\b()eyJ[\w-]+\.[\w-]+\.[\w-]*/g,
 ];
-/** Shorter text would be found everywhere by chance. */
+/** Shorter words are not removed from logs, because they would be found everywhere by chance. */
 const minSecretLength = 6;
-const word = new RegExp(`[\\p{L}\\p{N}_+-]{${minSecretLength},}`, 'gu');
+const wordPattern = new RegExp(`[\\p{L}\\p{N}_+-]{${minSecretLength},}`, 'gu');
 /** Messages cut long values off, so words are compared by their beginnings. */
 const comparedLength = 12;
 
@@ -69,6 +69,10 @@ export class Redactor {
   readonly #shown = new Set<string>();
   readonly #enumValues = new Set(kindReferences().flatMap(({ schema }) => listEnums(schema)));
 
+  /**
+   * Returns a copy of an object in which every text that may be a secret is masked, and remembers those words for
+   * `scrub`.
+   */
   redact(value: unknown, field = '', isSecret = false, parent = ''): unknown {
     if (Array.isArray(value)) return value.map((item) => this.redact(item, field, isSecret, parent));
     if (isRecord(value)) {
@@ -93,14 +97,14 @@ export class Redactor {
   }
 
   #redactText(text: string, field: string, parent: string): string {
-    if (harmlessField.test(field) || addresses.test(text) || plainPath.test(text)) return text;
+    if (harmlessField.test(field) || addressText.test(text) || plainPath.test(text)) return text;
     if (this.#enumValues.has(`${field} ${text}`)) return text;
     if (parent === 'containers' && field === 'args' && /^--[a-z_-]+(?:=|$)/.test(text))
       return harmlessFlag.test(text) ? text : text.replace(/(?<==).+/s, (value) => this.#mask(value));
     if (parent === 'prometheus' && field === 'query')
       return text.replaceAll(queryTexts, (found) => (found === '""' ? found : this.#mask(found)));
     return this.#mask(
-      parent === 'annotations' && sentence.test(text) ? text.replaceAll(plainWords, '') : text,
+      parent === 'annotations' && plainSentence.test(text) ? text.replaceAll(plainWords, '') : text,
     );
   }
 
@@ -115,11 +119,14 @@ export class Redactor {
     this.#addWords(text, this.#hidden);
   }
 
+  /**
+   * Masks secrets in free text, such as a log: the words that were masked in objects, and whatever looks like a secret.
+   */
   scrub(text: string): string {
     return secretPatterns
       .reduce((rest, pattern) => rest.replaceAll(pattern, `$1${mask}`), text)
       .split(/(\\[nrt])/)
-      .map((part) => part.replaceAll(word, (found) => (this.#isHidden(found) ? mask : found)))
+      .map((part) => part.replaceAll(wordPattern, (found) => (this.#isHidden(found) ? mask : found)))
       .join('');
   }
 
@@ -128,7 +135,7 @@ export class Redactor {
   }
 
   #addWords(text: string, words: Set<string>): void {
-    for (const [found] of text.matchAll(word))
+    for (const [found] of text.matchAll(wordPattern))
       words.add(words === this.#hidden ? found.slice(0, comparedLength) : found);
   }
 }

@@ -1,6 +1,10 @@
 import type { Series } from './view.ts';
 
-/** The four figures of a service, director or real server at one time. `takeSamples` defines what they are. */
+/**
+ * The four figures of a service, director or real server at one time. For a real server they are connections per
+ * second, active connections, weight and state. For the others they are connections per second, active connections, and
+ * bytes per second in and out.
+ */
 export type Sample = readonly [Figure, Figure, Figure, Figure];
 type Figure = number | undefined;
 const figuresPerSample = 4;
@@ -12,6 +16,7 @@ export type Samples = ReadonlyMap<string, ReadonlyMap<string, Sample>>;
 interface Track {
   /** A ring of `capacity` samples. NaN is unknown. */
   readonly values: Float32Array;
+  // The number of the last sample that this track was in.
   lastSeen: number;
 }
 
@@ -20,7 +25,10 @@ const maxBytes = 64 * 2 ** 20;
 /** An estimate of the memory for a track's name, map entry and objects. */
 const trackOverheadBytes = 400;
 
-/** The samples of the last five minutes, in bounded memory. Beyond the bound, new names get no history. */
+/**
+ * The samples of the last five minutes, for the charts of the live page. Memory is limited: once it is used up, new
+ * names get no history.
+ */
 export class History {
   readonly #intervalMs: number;
   readonly #capacity: number;
@@ -82,8 +90,8 @@ export class History {
       }
       if (tracks.size === 0) this.#groups.delete(group);
     }
-    for (const [group, named] of samples) {
-      for (const [name, sample] of named) {
+    for (const [group, groupSamples] of samples) {
+      for (const [name, sample] of groupSamples) {
         const track = this.#getOrCreateTrack(group, name);
         if (track === undefined) continue;
         track.lastSeen = this.#count;

@@ -1,7 +1,7 @@
 import { formatErrorForUser, pause, type Clock, type Timers } from '#base';
 import type { Overview, OverviewSource } from '#overview';
 import { History } from './history.ts';
-import { prepareReading, takeSamples, type Reading } from './reading.ts';
+import { indexOverview, takeSamples, type IndexedOverview } from './reading.ts';
 
 export interface LiveOverviewOptions {
   readonly source: Pick<OverviewSource, 'read' | 'follow'>;
@@ -13,7 +13,8 @@ export interface LiveOverviewOptions {
 }
 
 export interface LiveState {
-  readonly reading: Reading;
+  /** The newest overview, indexed for the requests of the page. */
+  readonly reading: IndexedOverview;
   readonly history: History;
   readonly intervalMs: number;
   /** The current time by the clock of the source. A cluster's clock may differ from ours. */
@@ -29,7 +30,7 @@ export class LiveOverview {
   readonly #options: LiveOverviewOptions;
   #intervalMs: number;
   #history: History;
-  #reading: Reading;
+  #reading: IndexedOverview;
   #failure: string | undefined;
   /** When the newest reading was made by the clock of the source, and when it arrived by ours. */
   #newest = { readAtMs: NaN, arrivedMs: NaN };
@@ -67,10 +68,10 @@ export class LiveOverview {
       try {
         const followOptions = { intervalMs: this.#intervalMs, signal };
         for await (const overview of source.follow({ namespace, detail: 'RealServers' }, followOptions)) {
-          const isSlowed = this.#slowDown(overview);
+          const isIntervalChanged = this.#lengthenInterval(overview);
           this.#reading = this.#record(overview);
           this.#failure = undefined;
-          if (isSlowed) break;
+          if (isIntervalChanged) break;
         }
       } catch (error) {
         this.#failure = formatErrorForUser(error);
@@ -83,7 +84,7 @@ export class LiveOverview {
    * Lengthens the interval if the overview has grown, and returns whether it has done so. The interval never shrinks,
    * because each change empties the history.
    */
-  #slowDown(overview: Overview): boolean {
+  #lengthenInterval(overview: Overview): boolean {
     const intervalMs = this.#options.intervalMs ?? chooseIntervalMs(overview);
     if (intervalMs <= this.#intervalMs) return false;
     this.#intervalMs = intervalMs;
@@ -91,8 +92,8 @@ export class LiveOverview {
     return true;
   }
 
-  #record(overview: Overview): Reading {
-    const reading = prepareReading(overview);
+  #record(overview: Overview): IndexedOverview {
+    const reading = indexOverview(overview);
     const readAtMs = Date.parse(overview.readAt);
     // A source that fails repeats its last reading.
     if (readAtMs !== this.#newest.readAtMs)
@@ -104,7 +105,7 @@ export class LiveOverview {
 
 /**
  * Says why the overview is out of date. A source that has lost contact may still deliver overviews, made of its last
- * data.
+ * data. Their `gaps` note what could not be read.
  */
 function findOutage({ gaps, directors }: Overview): string | undefined {
   if (gaps.some(({ subject, reason }) => subject === 'VirtualServices' && reason === 'Unreadable'))

@@ -16,7 +16,7 @@ import {
 import type { History, Sample, Samples } from './history.ts';
 import type { ServerHistory, ServerState, TrafficHistory } from './view.ts';
 
-export interface Reading {
+export interface IndexedOverview {
   readonly overview: Overview;
   /** By id. The order does not depend on their states, so that nothing moves while the user reads. */
   readonly services: ReadonlyMap<string, ServiceEntry>;
@@ -26,7 +26,7 @@ export interface Reading {
 export interface ServiceEntry {
   readonly id: string;
   readonly service: Omit<ServiceOverview, 'realServers'>;
-  /** Summed over all directors, by `serverKey`. */
+  /** The real servers, each summed over all directors, by `serverKey`. */
   readonly servers: ReadonlyMap<string, RealServerOverview>;
 }
 
@@ -58,7 +58,7 @@ export function parseServerKey(key: string): ServerIdentity {
   return { backend: backend || undefined, ipvsService: ipvsService || undefined, address };
 }
 
-export function prepareReading(overview: Overview): Reading {
+export function indexOverview(overview: Overview): IndexedOverview {
   const entries = overview.services
     .map(({ realServers = [], ...service }) => ({
       id: idOf(service.object),
@@ -81,8 +81,8 @@ export function prepareReading(overview: Overview): Reading {
 }
 
 /**
- * Drops the rows of the single directors. The state is the worst of them, so if they disagree, the message names the
- * directors that have it.
+ * Drops the separate figures of each director (`rows`). The server's state is the worst of their states, so if they
+ * disagree, the message names the directors that have that state.
  */
 function mergeDirectorRows({ rows, ...server }: SummedRealServer): RealServerOverview {
   const directorsInState = rows.filter(({ state }) => state === server.state).map(({ director }) => director);
@@ -93,7 +93,7 @@ function mergeDirectorRows({ rows, ...server }: SummedRealServer): RealServerOve
   };
 }
 
-export function takeSamples({ overview, services, traffic }: Reading): Samples {
+export function takeSamples({ overview, services, traffic }: IndexedOverview): Samples {
   const samples = new Map([
     [totalGroup, new Map([[totalKey, sampleTraffic(traffic)]])],
     [

@@ -1,4 +1,7 @@
-/** Cuts one screen out of a reading, so that the work of the browser does not grow with the number of services. */
+/**
+ * Selects the data for one screen of the live page from the newest overview, so that the work of the browser does not
+ * grow with the number of services.
+ */
 import type { ObjectRef } from '#api';
 import { tryParseIpAddress } from '#base';
 import {
@@ -35,7 +38,10 @@ const maxEvents = 30;
 /** More services than this are shown as a table, unless the user chooses a layout. */
 const maxCards = 6;
 
-/** @param query the page's fragment: `service` (an id) or `tab`, `search`, `layout` and `page` */
+/**
+ * @param query the fragment of the page's URL: `service` (the id of the open service) or `tab`, `search`, `layout` and
+ * `page`
+ */
 export function selectView(state: LiveState, query: URLSearchParams): View {
   const { reading, history, ...rest } = state;
   const { overview } = reading;
@@ -47,11 +53,12 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
     openId === null ? hasWords(words, () => searchTextOfService(entry)) : entry.id === openId,
   );
   const ids = new Set(entries.map(({ id }) => id));
-  const isOfEntries = ({ service, object }: Pick<ReportedProblem, 'service' | 'object'>): boolean =>
+  const concernsShownService = ({ service, object }: Pick<ReportedProblem, 'service' | 'object'>): boolean =>
     [service, object].some((ref) => ref !== undefined && ids.has(idOf(ref)));
   const problems = overview.problems.filter(
     (problem) =>
-      isOfEntries(problem) || (openId === null && hasWords(words, () => searchTextOfProblem(problem))),
+      concernsShownService(problem) ||
+      (openId === null && hasWords(words, () => searchTextOfProblem(problem))),
   );
   const tab = openId === null ? (query.get('tab') ?? 'services') : 'service';
   const showsTopProblems = tab !== 'problems' && tab !== 'service';
@@ -102,7 +109,7 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
         ),
     ),
     events: overview.events
-      .filter((event) => openId === null || isOfEntries(event))
+      .filter((event) => openId === null || concernsShownService(event))
       .slice(-maxEvents)
       .toReversed(),
   };
@@ -116,13 +123,13 @@ function withPeers(
   service: ServiceEntry['service'],
   peers: readonly DirectorOverview[],
 ): ServiceEntry['service'] {
-  const isOwn = (vip: string): boolean => service.addresses.some(({ ip }) => ip === vip);
+  const isServiceVip = (vip: string): boolean => service.addresses.some(({ ip }) => ip === vip);
   const others = peers.map(({ name, state, reason, message, addresses }) => ({
     name,
     state,
     reason,
     message,
-    addresses: addresses?.filter(isOwn),
+    addresses: addresses?.filter(isServiceVip),
   }));
   return { ...service, directors: [...service.directors, ...others] };
 }
@@ -137,7 +144,9 @@ function viewService(
   selection: { readonly page: number } | { readonly words: readonly string[] },
 ): ServiceView {
   const isDetail = 'page' in selection;
-  const gone = isDetail ? history.listNames(id).filter((key) => key !== totalKey && !servers.has(key)) : [];
+  const goneServerKeys = isDetail
+    ? history.listNames(id).filter((key) => key !== totalKey && !servers.has(key))
+    : [];
   const rankOf = (key: string): number => {
     const server = servers.get(key);
     if (server === undefined) return 4;
@@ -145,7 +154,7 @@ function viewService(
     if (!isDetail && selection.words.some((word) => text.includes(word))) return 0;
     return { Failing: 1, Draining: 2, Serving: 3, Idle: 3 }[server.state];
   };
-  const keys = [...servers.keys(), ...gone]
+  const keys = [...servers.keys(), ...goneServerKeys]
     .map((key) => ({ key, rank: rankOf(key) }))
     .toSorted((a, b) => a.rank - b.rank || compareNames(a.key, b.key));
   const paging = isDetail

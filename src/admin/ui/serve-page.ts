@@ -40,8 +40,8 @@ const securityHeaders = new Map([
 const loopbackHost = /^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d{1,5})?$/i;
 
 /**
- * Serves the page on 127.0.0.1, below a random path. The token is no cookie, because browsers send cookies to every
- * port of a host, and so to the servers of other local users.
+ * Serves the page on 127.0.0.1, below a path that is a random secret token. The token is not sent as a cookie, because
+ * browsers send cookies to every port of a host, and so to the servers of other local users.
  * @throws LvsError LVS_CONFIG_INVALID if no port can be opened
  */
 export async function servePage(options: PageServerOptions): Promise<PageServer> {

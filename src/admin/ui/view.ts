@@ -17,7 +17,9 @@ import type {
 export type Series = readonly (number | null)[];
 
 export interface TrafficHistory {
+  /** New connections per second. */
   readonly rate: Series;
+  /** Active connections. */
   readonly active: Series;
   readonly bytesIn: Series;
   readonly bytesOut: Series;
@@ -26,6 +28,7 @@ export interface TrafficHistory {
 export type ServerState = RealServerOverview['state'];
 
 export interface ServerHistory {
+  /** New connections per second. */
   readonly rate: Series;
   readonly active: Series;
   readonly weight: Series;
@@ -70,10 +73,13 @@ export interface View {
   readonly intervalMs: number;
   /** Why the data is out of date, if it is. */
   readonly staleness: string | undefined;
+  /** How far back the history reaches. */
   readonly windowMs: number;
+  /** The times of the samples in each `Series`. */
   readonly times: readonly number[];
+  /** Notes on what could not be read, and so is missing from the page. */
   readonly gaps: readonly MissingData[];
-  /** Those of the open service, or all that match the search. */
+  /** The problems of the service whose page is open, or else all that match the search. */
   readonly problems: Paged<ProblemView>;
   readonly totals: {
     readonly problems: number;

@@ -124,7 +124,7 @@ async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
     ...settings,
     file: { name, text: read.text },
     files,
-    savePacketRules,
+    readIptablesSave: savePacketRules,
   });
   const startBlockers =
     settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];

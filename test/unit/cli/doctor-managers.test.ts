@@ -1,7 +1,7 @@
 /** test/long/machine/network-managers.ts runs the real ones. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { checkManagers } from '../../../src/admin/doctor/check-managers.ts';
+import { checkManagerSettings } from '../../../src/admin/doctor/check-managers.ts';
 import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
 
 const links = [
@@ -56,6 +56,11 @@ const hosts: readonly [string, string, Record<string, string>, RegExp][] = [
 for (const [what, program, files, expected] of hosts)
   it(`doctor judges a host with ${what}`, () => {
     using folder = temporaryFolder(files);
-    const outcomes = checkManagers({ links, uplinks: ['eth0'], processes: [program], root: folder.path });
+    const outcomes = checkManagerSettings({
+      links,
+      uplinks: ['eth0'],
+      processes: [program],
+      root: folder.path,
+    });
     assert.match(outcomes.map((outcome) => Object.values(outcome).join(' ')).join('\n'), expected);
   });

@@ -70,7 +70,7 @@ export function parseRule(line: string, at: SourceLocation): Rule {
       throw sourceError(at, `${quote(word)} is not an option that changes the table; ${importHint}`);
     if (rule.has(name)) throw sourceError(at, `--${name} is given twice`);
     const [, count] = options[name];
-    // Short options can be written together, as in -At, and so can one and its value.
+    // Short options can be joined, as in -At, and a short option can be joined with its value, as in -w5.
     if (rest !== undefined) words.unshift(count === 0 ? `-${rest}` : rest);
     if (inlineValue !== undefined) words.unshift(inlineValue);
     const values = words.splice(0, count === -1 ? Number(words[0]?.startsWith('-') === false) : count);

@@ -56,14 +56,15 @@ export function readIpvsadmTable(input: ImportInput): LvsTable {
   const marks = readFirewallMarks(input);
   const reader = new RuleReader(new NameResolver(input.files));
   let number = 1;
-  for (const written of input.file.text.split(/(?<!\\)\n/)) {
+  for (const sourceText of input.file.text.split(/(?<!\\)\n/)) {
     const at = { file: input.file.name, line: number };
-    const parts = written.split('\\\n');
+    const parts = sourceText.split('\\\n');
     const line = parts.join('');
     number += parts.length;
     const rule = parseRule(line, at);
     if (rule.size > 0) reader.apply(rule, at);
   }
+  // A note tells the user of a difference between the source and the manifests.
   const notes = [...reader.notes];
   const services = [...reader.services.values()].flatMap(
     (service) => readService(service, marks, notes) ?? [],
@@ -115,9 +116,9 @@ class RuleReader {
     rule: Rule,
     at: SourceLocation,
   ): void {
-    const written = rule.get('real-server');
-    if (written === undefined) throw sourceError(at, 'the rule lacks its real server (-r)');
-    const { host, port } = splitEndpoint(written);
+    const serverText = rule.get('real-server');
+    if (serverText === undefined) throw sourceError(at, 'the rule lacks its real server (-r)');
+    const { host, port } = splitEndpoint(serverText);
     const address = this.#names.address(host, key.family, at, unresolvedNotes);
     if (address === undefined) return;
     const forwarding = readForwarding(rule, at);
@@ -152,10 +153,10 @@ class RuleReader {
     const kind = findOption(rule, ['tcp-service', 'udp-service', 'sctp-service', 'fwmark-service'], at);
     if (kind === undefined)
       throw sourceError(at, 'the rule lacks its service (-t, -u, --sctp-service or -f)');
-    const written = rule.get(kind) ?? '';
+    const serviceText = rule.get(kind) ?? '';
     const family = rule.has('ipv6') ? 'IPv6' : 'IPv4';
-    if (kind === 'fwmark-service') return { family, mark: readNumber(written, 'a firewall mark', at, 1) };
-    const { host, port = '0' } = splitEndpoint(written);
+    if (kind === 'fwmark-service') return { family, mark: readNumber(serviceText, 'a firewall mark', at, 1) };
+    const { host, port = '0' } = splitEndpoint(serviceText);
     const ip = this.#names.address(host, family, at, this.notes);
     return (
       ip && {
@@ -207,18 +208,18 @@ function readService(
     schedulerFlags: flags === undefined ? undefined : readSchedulerFlags(flags, scheduler, at, notes),
     persistence,
     onePacket: rule.has('ops'),
-    servers: keepBuckets([...servers.values()], scheduler),
+    servers: preserveShBuckets([...servers.values()], scheduler),
     hasLostServers: unresolvedNotes.some(changesBehaviour),
     notes,
   };
 }
 
 /**
- * Adjusts weights so that the sh scheduler hashes clients as before. A director scales the weights to the 256 buckets
- * of sh, but first reduces 192:64 to 3:1, which fills the buckets differently. So 192:64 is imported as 577:192, which
- * has no common divisor and is scaled to 192:64 again.
+ * Adjusts weights so that the sh scheduler hashes clients as before. It matters if the weights add up to the 256
+ * buckets of sh. A director scales weights to that sum, but first reduces 192:64 to 3:1, which fills the buckets
+ * differently. So 192:64 is imported as 577:192, which has no common divisor and is scaled to 192:64 again.
  */
-function keepBuckets(servers: readonly TableServer[], scheduler: string): readonly TableServer[] {
+function preserveShBuckets(servers: readonly TableServer[], scheduler: string): readonly TableServer[] {
   const weights = servers.map(({ weight }) => weight);
   const buckets = weights.reduce((sum, weight) => sum + Math.max(weight, 1), 0);
   if (buckets !== schedulerTraits(scheduler)?.tableSize || weights.reduce(greatestCommonDivisor, 0) < 2)
@@ -232,16 +233,17 @@ function keepBuckets(servers: readonly TableServer[], scheduler: string): readon
 
 function readForwarding(rule: Rule, at: SourceLocation): TableForwarding {
   const method = methods[findOption(rule, ['gatewaying', 'ipip', 'masquerading'], at) ?? 'gatewaying'];
-  const written = rule.get('tun-type') ?? 'ipip';
-  const type = (['IPIP', 'GUE', 'GRE'] as const).find((tunnelType) => tunnelType.toLowerCase() === written);
-  if (type === undefined) throw sourceError(at, `--tun-type must be ipip, gue or gre, not ${quote(written)}`);
+  const typeText = rule.get('tun-type') ?? 'ipip';
+  const type = (['IPIP', 'GUE', 'GRE'] as const).find((tunnelType) => tunnelType.toLowerCase() === typeText);
+  if (type === undefined)
+    throw sourceError(at, `--tun-type must be ipip, gue or gre, not ${quote(typeText)}`);
   const port =
     type === 'GUE' ? readNumber(rule.get('tun-port') ?? '', '--tun-port', at, 1, 65535) : undefined;
   const checksum = checksums[findOption(rule, ['tun-nocsum', 'tun-csum', 'tun-remcsum'], at) ?? 'tun-nocsum'];
   return { method, tunnel: { type, port, checksum } };
 }
 
-/** 0 leaves a timeout unchanged. */
+/** Reads the three values of `--set`. 0 leaves a timeout unchanged. */
 function readTimeouts(values: string, at: SourceLocation): TableDirector {
   const [tcpSeconds, tcpFinSeconds, udpSeconds] = values
     .split(' ')

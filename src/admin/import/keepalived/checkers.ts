@@ -25,6 +25,7 @@ const maxRequests = 8;
 /** The settings that a checker inherits from its real server, which inherits them from its virtual server. */
 export interface CheckerSettings {
   readonly scripts: ScriptReader;
+  /** keepalived's `alpha`: a server counts as down until its first check passes. */
   readonly alpha?: boolean | undefined;
   readonly delayLoop?: number | undefined;
   readonly connectTimeout?: number | undefined;
@@ -52,7 +53,10 @@ export function readCheckerSettings(block: Statement, inherited: CheckerSettings
 const readRetryDelay: ValueReader<number> = (words, line) =>
   Number(words[0]) === 0 ? 0 : seconds(words, line);
 
-/** The readers of keepalived's checkers. A server gets only one check, so the checkers that prove most come first. */
+/**
+ * A function for each of keepalived's checkers. It returns our check, why there is none, or undefined if keepalived
+ * ignores the checker too. A server gets only one check, so the most thorough checkers come first.
+ */
 const checkers: Readonly<
   Record<
     string,
@@ -69,14 +73,14 @@ const checkers: Readonly<
   PING_CHECK: () => ({ icmp: {} }),
 };
 
-const withoutEquivalent: Readonly<Record<string, string>> = {
+const adviceForUnsupported: Readonly<Record<string, string>> = {
   FILE_CHECK: 'Set state: Drained or the weight of the RealServer instead.',
   BFD_CHECK: 'The nearest check is icmp.',
 };
 
 /**
  * Converts the checkers of a real_server into one health check, and notes the others as dropped.
- * @param server.port as it is written. Checkers use it even where DR and TUN do not.
+ * @param server.port the port in the real_server line. Checkers use it even with DR and TUN, which ignore it.
  */
 export function readCheck(
   block: Statement,
@@ -84,7 +88,7 @@ export function readCheck(
   settings: CheckerSettings,
 ): TableCheck | undefined {
   let check: TableCheck | undefined;
-  const droppedCheckers: [Statement, string][] = Object.entries(withoutEquivalent).flatMap(
+  const droppedCheckers: [Statement, string][] = Object.entries(adviceForUnsupported).flatMap(
     ([keyword, advice]) => block.readAll(keyword).map((checker): [Statement, string] => [checker, advice]),
   );
   for (const checker of Object.keys(checkers).flatMap((keyword) => block.blocks(keyword))) {
@@ -263,7 +267,8 @@ function readUdp(checker: Statement): Check {
     words.length > 0 ? readBytes(words, /^[\da-f]+$/i)?.join('') : undefined,
   );
   const expected = checker.value('require_reply', (words, line) => {
-    // An x matches any digit. Our check looks for the longest part without one.
+    // In require_reply, an x matches any hex digit. Our check has no wildcards, so it looks for the longest run of
+    // bytes without an x.
     const parts = readBytes(words, /^[\dxa-f]+$/i)
       ?.map((byte) => (byte.includes('x') ? ' ' : byte))
       .join('')
@@ -283,7 +288,7 @@ function readUdp(checker: Statement): Check {
   };
 }
 
-/** A single digit at the end of a word is a byte of its own. */
+/** Splits words of hex digits into bytes. A single digit at the end of a word is a byte of its own. */
 function readBytes(words: readonly string[], valid: RegExp): readonly string[] | undefined {
   if (!words.every((word) => valid.test(word))) return undefined;
   return words.flatMap((word) => word.toLowerCase().match(/..?/g) ?? []).map((byte) => byte.padStart(2, '0'));

@@ -3,9 +3,9 @@ import { LvsError, compareIpAddresses, tryParseIpAddress, type IpAddress } from 
 import type { ImportInput, DeepPartial } from '../importer.ts';
 import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
 import type { LvsTable, TableService } from '../table/table.ts';
-import { readLoneInstances } from './lone-host.ts';
+import { readSingleHostInstances } from './single-host.ts';
 import { integer, seconds, type Statement } from './statement.ts';
-import { takeNotes } from './unread.ts';
+import { collectNotesOnce } from './unread.ts';
 import { readVirtualRouting } from './virtual-routing.ts';
 import { readInstances } from './vrrp-instances.ts';
 
@@ -17,7 +17,9 @@ const noFailoverMessage =
   'host of a pair. Stop keepalived before you start the director.';
 
 /**
- * Reads the settings of the host: IPVS timeouts, and the VRRP instances as failover.
+ * Reads the settings of the host: IPVS timeouts, and the VRRP instances as failover. The result divides the addresses
+ * of the VRRP instances into those that virtual servers use, and `floatingAddresses`, which none uses. It also has the
+ * host's address if the host is the only director.
  * @param flagDirectors the addresses of `--directors`
  */
 export function readDirector(
@@ -25,7 +27,7 @@ export function readDirector(
   services: readonly TableService[],
   options: Pick<Options, 'target'>,
   flagDirectors: readonly IpAddress[] | undefined,
-): Pick<LvsTable, 'director' | 'ownAddresses' | 'floatingAddresses' | 'loneDirector'> {
+): Pick<LvsTable, 'director' | 'directorVips' | 'floatingAddresses' | 'singleDirector'> {
   const globals = root.blocks('global_defs');
   const instances = root.blocks('vrrp_instance');
   const timeoutLines = globals.flatMap((block) => block.readAll('lvs_timeouts'));
@@ -44,19 +46,19 @@ export function readDirector(
     return { director: at && { at, configuration: { timeouts }, notes: [] } };
   }
   if (flagDirectors?.length === 1 && flagDirectors[0] !== undefined) {
-    const { vips, floating } = readLoneInstances(root, services, flagDirectors[0]);
+    const { vips, floating } = readSingleHostInstances(root, services, flagDirectors[0]);
     const virtualRouting = readVirtualRouting(root, {
       adoptAddresses: [...vips, ...floating],
       directors: flagDirectors,
     });
     return {
-      ownAddresses: vips,
+      directorVips: vips,
       floatingAddresses: floating,
-      loneDirector: flagDirectors[0],
+      singleDirector: flagDirectors[0],
       director: {
         at: first.at,
         configuration: { timeouts, virtualRouting },
-        notes: [infoNote(first.at, noFailoverMessage), ...instances.flatMap(takeNotes)],
+        notes: [infoNote(first.at, noFailoverMessage), ...instances.flatMap(collectNotesOnce)],
       },
     };
   }
@@ -82,16 +84,16 @@ export function readDirector(
     advertMilliseconds: readAdvertMs(instances),
     synchronizeConnections: syncLines.length > 0,
   };
-  // Routes and rules are not imported for a cluster, whose nodes have their own network configuration. They stay
-  // unread, so `takeNotes` reports them.
+  // Routes and rules are not imported for a cluster, whose nodes have their own network configuration. Their statements
+  // stay unread, and `collectNotesOnce` reports every unread statement to the user.
   const virtualRouting = options.target === 'files' ? readVirtualRouting(root, failover) : undefined;
   return {
-    ownAddresses: vips,
+    directorVips: vips,
     floatingAddresses: floating,
     director: {
       at: first.at,
       configuration: { timeouts, failover, virtualRouting },
-      notes: [...notes, ...instances.flatMap(takeNotes)],
+      notes: [...notes, ...instances.flatMap(collectNotesOnce)],
     },
   };
 }

@@ -10,7 +10,7 @@ import {
 import { quote, sourceError } from '../notes.ts';
 import { integer, type Statement } from './statement.ts';
 
-/** The traffic of a virtual server, or of one line of its group. */
+/** The addresses and port, or the firewall mark, of a virtual_server or of one line of a virtual_server_group. */
 export type Selector =
   | { readonly addresses: readonly IpAddress[]; readonly port: number }
   | { readonly mark: number; readonly family: IpFamily | undefined };

@@ -6,7 +6,7 @@ import { readDirector, readDirectorsFlag } from './director.ts';
 import { Preprocessor } from './preprocessor.ts';
 import { ScriptReader } from './scripts.ts';
 import { parseStatements } from './statement.ts';
-import { takeNotes } from './unread.ts';
+import { collectNotesOnce } from './unread.ts';
 import { readVirtualServers } from './virtual-servers.ts';
 
 export const keepalivedImporter: Importer = {
@@ -37,11 +37,11 @@ function readKeepalivedTable(input: ImportInput): LvsTable {
   const services = readVirtualServers(root, marks, scripts);
   const directors = readDirectorsFlag(input);
   if (directors?.length !== 1) scripts.readVrrp(root, services);
-  const host = readDirector(root, services, input, directors);
+  const hostSettings = readDirector(root, services, input, directors);
   return scripts.list.addTo({
     services,
-    ...host,
-    notes: [...preprocessor.notes, ...takeNotes(root)],
+    ...hostSettings,
+    notes: [...preprocessor.notes, ...collectNotesOnce(root)],
   });
 }
 

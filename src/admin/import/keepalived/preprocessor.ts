@@ -32,7 +32,7 @@ const maxLines = 2_000_000;
 const maxCharacters = 128 * 1024 * 1024;
 const maxFiles = 50_000;
 
-const parameter = /\$(?:\{([A-Za-z_]\w*)((?:[ \t]+\w+)*)\}|([A-Za-z_]\w*)(?=[ \t,)]|$))/g;
+const parameterPattern = /\$(?:\{([A-Za-z_]\w*)((?:[ \t]+\w+)*)\}|([A-Za-z_]\w*)(?=[ \t,)]|$))/g;
 
 export class Preprocessor {
   readonly notes: Note[] = [];
@@ -42,7 +42,7 @@ export class Preprocessor {
   /** The values of `$NAME=…`. A definition of several lines is stored as a list. */
   readonly #definitions = new Map<string, string | readonly Line[]>();
   /** The first place of each host ID that a line tests with `@ID`. */
-  readonly #conditions = new Map<string, SourceLocation>();
+  readonly #testedHostIds = new Map<string, SourceLocation>();
   readonly #openFiles: string[] = [];
   readonly #counts = { lines: 0, characters: 0, files: 0 };
 
@@ -54,16 +54,16 @@ export class Preprocessor {
   /** Returns the lines that keepalived would parse. @throws LvsError LVS_IMPORT_INVALID */
   run(file: SourceFile): readonly Line[] {
     this.#readFile(file, 0);
-    const [at] = this.#conditions.values();
+    const [at] = this.#testedHostIds.values();
     const id = quote(this.#configId);
-    const others = [...this.#conditions.keys()].slice(0, 8).map(quote).join(', ');
+    const testedIds = [...this.#testedHostIds.keys()].slice(0, 8).map(quote).join(', ');
     if (at !== undefined) {
       this.notes.push(
-        this.#conditions.has(this.#configId)
+        this.#testedHostIds.has(this.#configId)
           ? infoNote(at, `Lines that begin with @ are read for the host ${id}.`)
           : droppedNote(
               at,
-              `The lines for ${others}, because this host is ${id}. Choose one with --config-id.`,
+              `The lines for ${testedIds}, because this host is ${id}. Choose one with --config-id.`,
             ),
       );
     }
@@ -100,10 +100,10 @@ export class Preprocessor {
     }
     const readAgain = (rest: string): void => this.#readLine({ at, text: rest }, following, depth + 1);
 
-    const [, not, id, rest = ''] = /^@(\^?)(\S*)\s*(.*)$/s.exec(text) ?? [];
+    const [, negation, id, rest = ''] = /^@(\^?)(\S*)\s*(.*)$/s.exec(text) ?? [];
     if (id !== undefined) {
-      if (!this.#conditions.has(id)) this.#conditions.set(id, at);
-      if ((id === this.#configId) !== (not === '^')) readAgain(rest);
+      if (!this.#testedHostIds.has(id)) this.#testedHostIds.set(id, at);
+      if ((id === this.#configId) !== (negation === '^')) readAgain(rest);
       return;
     }
     const [, name, value = ''] = /^\$([A-Za-z_]\w*)=\s*(.*)$/s.exec(text) ?? [];
@@ -156,8 +156,8 @@ export class Preprocessor {
 
   /** Replaces each parameter once. One that is not defined stays as it is. */
   #substitute({ at, text }: Line): string {
-    return text.replaceAll(parameter, (whole, braced?: string, words = '', bare?: string) => {
-      const name = braced ?? bare ?? '';
+    return text.replaceAll(parameterPattern, (whole, braced?: string, words = '', unbraced?: string) => {
+      const name = braced ?? unbraced ?? '';
       const value = this.#definitions.get(name);
       if (value !== undefined) return typeof value === 'string' ? value : whole;
       if (name === '_PWD') return dirname(this.#openFiles.at(-1) ?? '');

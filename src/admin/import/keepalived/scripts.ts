@@ -6,16 +6,22 @@ import { replaceServerAddress, ScriptList, type ScriptDeclaration } from '../tab
 import type { TableService } from '../table/table.ts';
 import { splitValues, splitWords } from './shell-words.ts';
 import type { Statement } from './statement.ts';
-import { createStopAdviser } from './stopping-scripts.ts';
+import { createKeepalivedStopCheck } from './stopping-scripts.ts';
 import { TrackingReader } from './tracking.ts';
 import { readPriority } from './vrrp-instances.ts';
 
+/** Selects the VIP, port or real server for whose events a hook runs. */
 type Filter = Omit<DeepPartial<HookSpec>, 'script' | 'events'>;
 
 interface CommandOptions {
-  /** User and group. @default those after the command, else those of `script_user` */
+  /**
+   * The user and group that run the script. By default they are the words after the command, or else those of
+   * `script_user`.
+   */
   readonly account?: readonly string[] | undefined;
+  /** The name under which the script is declared. */
   readonly name?: string | undefined;
+  /** Changes the words of the command before it is declared. */
   readonly edit?: (command: readonly string[]) => readonly string[];
 }
 
@@ -28,19 +34,23 @@ const vrrpHooks = {
 /** keepalived never kills a notify script, so hooks get the longest timeout that a director allows. */
 const timeoutSeconds = 3600;
 
-/** Reads the keywords that run programs into a `ScriptList`. */
+/**
+ * Converts the keywords of keepalived that run programs into the scripts and hooks of a director, and collects them in
+ * `list`.
+ */
 export class ScriptReader {
   readonly list: ScriptList;
-  readonly #account: readonly string[];
-  readonly #findStopAdvice: ReturnType<typeof createStopAdviser>;
+  readonly #defaultAccount: readonly string[];
+  /** Returns advice on how to rewrite a script that stops keepalived, or undefined for any other script. */
+  readonly #checkForKeepalivedStop: ReturnType<typeof createKeepalivedStopCheck>;
 
   constructor(root: Statement, { target, files }: Pick<ImportInput, 'target' | 'files'>) {
     this.list = new ScriptList(target);
-    this.#findStopAdvice = createStopAdviser(files);
+    this.#checkForKeepalivedStop = createKeepalivedStopCheck(files);
     const userLines = root.blocks('global_defs').flatMap((block) => block.readAll('script_user'));
     const users = files.read('/etc/passwd');
     const defaultUser = users.ok && /^keepalived_script:/m.test(users.text) ? 'keepalived_script' : 'root';
-    this.#account = userLines.at(-1)?.words ?? [defaultUser];
+    this.#defaultAccount = userLines.at(-1)?.words ?? [defaultUser];
   }
 
   /** @returns the check, why there is none, or undefined if keepalived has none either */
@@ -140,7 +150,10 @@ export class ScriptReader {
     }
   }
 
-  /** The first word of the line is the whole command. Words after it are a user and a group, never arguments. */
+  /**
+   * Declares the script of a line. The first word after the keyword, which may be quoted, is the whole command. Words
+   * after it are a user and a group, never arguments.
+   */
   #declare(
     line: Statement,
     { account, name, edit = (command) => command }: CommandOptions,
@@ -151,12 +164,15 @@ export class ScriptReader {
     if (words === undefined || words.length === 0)
       return { why: 'Its command is empty, or a quote is not closed.' };
     const explicitAccount = account ?? after;
-    const [user = 'root', group] = explicitAccount.length > 0 ? explicitAccount : this.#account;
+    const [user = 'root', group] = explicitAccount.length > 0 ? explicitAccount : this.#defaultAccount;
     if (![user, group ?? user].every((word) => /^\w[-\w.]{0,30}\$?$/.test(word)))
       return {
         why: 'keepalived reads the words after the program as a user and a group. Quote the whole command.',
       };
-    const rewriteAdvice = this.#findStopAdvice(words, line.keyword === 'script' ? 'tracked' : 'other');
+    const rewriteAdvice = this.#checkForKeepalivedStop(
+      words,
+      line.keyword === 'script' ? 'tracked' : 'other',
+    );
     if (rewriteAdvice !== undefined) line.notes.push(changedNote(line.at, rewriteAdvice));
     return this.list.declare({ at: line.at, command: edit(words), user, group }, name);
   }

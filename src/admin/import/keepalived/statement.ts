@@ -14,8 +14,8 @@ import type { Line } from './preprocessor.ts';
 export type ValueReader<Value> = (words: readonly string[], statement: Statement) => Value | undefined;
 
 /**
- * A keyword with its values and its block. Statements remember whether they were read, so that `takeNotes` can report
- * all others.
+ * A keyword of keepalived.conf with its values and its block. Statements remember whether they were read, so that the
+ * importer can give the user a note about each one that it has not understood.
  */
 export class Statement {
   readonly at: SourceLocation;
@@ -83,21 +83,28 @@ export class Statement {
   }
 
   /**
-   * Leaves out a statement that keepalived ignores too, so its note only informs. @param why the first half of a
-   * sentence
+   * Leaves out a statement that keepalived ignores too, so its note only informs.
+   * @param why the first half of a sentence
    */
   ignore(why: string): undefined {
     return this.skip(`${why}, so keepalived ignores it too.`, infoNote);
   }
 
-  /** keepalived ignores a prefix length or range after an address. @throws LvsError LVS_IMPORT_INVALID */
+  /**
+   * Parses an address of this statement. A prefix length or range after it is ignored, as by keepalived.
+   * @throws LvsError LVS_IMPORT_INVALID
+   */
   address(word = ''): IpAddress {
     const ip = tryParseIpAddress(word.replace(/[-/].*/, ''));
     if (ip === undefined) throw sourceError(this.at, `${quote(word)} is not an IP address`);
     return ip;
   }
 
-  /** @returns 0 if there is none @throws LvsError LVS_IMPORT_INVALID */
+  /**
+   * Parses a port of this statement.
+   * @returns 0 if there is none
+   * @throws LvsError LVS_IMPORT_INVALID
+   */
   port(word = '0'): number {
     const port = integer(0, 65535)([word], this);
     if (port === undefined) throw sourceError(this.at, `${quote(word)} is not a port from 0 to 65535`);
@@ -123,7 +130,7 @@ export function leadingInteger(min: number, max?: number): ValueReader<number> {
 export const seconds: ValueReader<number> = ([word = ''], { at, keyword, notes }) => {
   const [, number, unit] = /^(\d*\.?\d+)(s|;|)$/.exec(word) ?? [];
   if (!(Number(number) > 0)) return undefined;
-  // keepalived logs an error, but then uses the digits at the wrong scale.
+  // With a suffix, as in `5s` or `5;`, keepalived logs an error, but then uses the digits at the wrong scale.
   if (unit !== '')
     notes.push(changedNote(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`));
   return Number(number);

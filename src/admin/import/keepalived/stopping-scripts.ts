@@ -7,21 +7,24 @@ import type { SourceFiles } from '../importer.ts';
 const stopsKeepalived =
   /^[^#]*(?:kill(?:all)?\b(?! +-0 )[^;&]*keepalived|\bstop +keepalived|keepalived(?:\.service)? +stop|keepalived.*\| *xargs +kill\b)/;
 
-const marker = '/run/lvs-resigned';
+const resignationFile = '/run/lvs-resigned';
 /**
- * What to write instead of the stop command, in a tracked script and in any other. Both work under keepalived too, so
- * the user can try them before switching to a director.
+ * What to write instead of the command that stops keepalived: `tracked` is for a vrrp_script, and `other` for any other
+ * script. Both work under keepalived too, so the user can try them before switching to a director.
  */
 const replacements = {
   tracked:
     '"exit 1", and let the script end with "exit 0" otherwise. Remove its weight, so that a failure gives up the VIPs.',
   other:
-    `"touch ${marker}". Add 'vrrp_script resigned { script "/usr/bin/test ! -e ${marker}" }' at the top of the ` +
+    `"touch ${resignationFile}". Add 'vrrp_script resigned { script "/usr/bin/test ! -e ${resignationFile}" }' at the top of the ` +
     `configuration, and 'track_script { resigned }' to each vrrp_instance. Delete that file to let the host return.`,
 };
 
-/** Returns a function that describes how to rewrite a command, or returns undefined if it does not stop keepalived. */
-export function createStopAdviser(
+/**
+ * Returns a function that tests whether a command, or a script that it names, stops keepalived. If so, the function
+ * returns advice on how to rewrite it.
+ */
+export function createKeepalivedStopCheck(
   files: SourceFiles,
 ): (command: readonly string[], use: keyof typeof replacements) => string | undefined {
   const placesByPath = new Map<string, readonly string[]>();

@@ -8,13 +8,14 @@ import { readPriority } from './vrrp-instances.ts';
 
 type Tracked = DeepPartial<TrackedScriptSpec>;
 
-/** An instance or sync group that tracks something. */
+/** A vrrp_instance or vrrp_sync_group that tracks scripts, processes or interfaces. */
 export interface Tracker {
   readonly block: Statement;
   /** The instances that share their master with this block. An instance is one of its own members. */
   readonly members: readonly Statement[];
   /** The sync group of an instance. */
   readonly group: Statement | undefined;
+  /** The VIP by which a director's tracked script selects this instance. Undefined if there is only one instance. */
   readonly vip: IpAddress | undefined;
 }
 
@@ -30,7 +31,10 @@ const threshold: ValueReader<number> = (words, line) => {
   return maxThreshold;
 };
 
-/** Reads what VRRP instances track. Processes and interfaces are tested by small commands. */
+/**
+ * Converts what VRRP instances track into the tracked scripts of a director. A tracked process or interface becomes a
+ * small command that tests it.
+ */
 export class TrackingReader {
   readonly #list: ScriptList;
   readonly #declare: (line: Statement, block: Statement) => ScriptDeclaration;
@@ -58,7 +62,7 @@ export class TrackingReader {
           (definition) => definition.keyword === kind && definition.words[0] === entry.keyword,
         );
         if (block === undefined) entry.ignore(`No ${kind} has this name`);
-        else this.#readDefined(entry, block, tracker);
+        else this.#readTrackedDefinition(entry, block, tracker);
       }
     for (const entry of tracker.block.entries('track_interface')) this.#readInterface(entry, tracker);
   }
@@ -68,7 +72,7 @@ export class TrackingReader {
       if (!this.#used.has(block)) block.ignore(`No vrrp_instance tracks this ${block.keyword}`);
   }
 
-  #readDefined(entry: Statement, block: Statement, tracker: Tracker): void {
+  #readTrackedDefinition(entry: Statement, block: Statement, tracker: Tracker): void {
     const weighting = readWeight([...(block.readAll('weight').at(-1)?.words ?? [])], entry.words);
     if (weighting.weight !== 0 && (isAddressOwner(tracker) || ignoresWeights(tracker)))
       return entry.ignore('This has a weight, in a sync group or with priority 255');
@@ -136,7 +140,8 @@ function toWholeSeconds(value: number | undefined): number | undefined {
 }
 
 /**
- * keepalived's `reverse` changes the sign of a weight and keeps its condition, and inverts the result only for weight 0.
+ * Reads the weight of something tracked, and converts keepalived's `reverse`. In keepalived, `reverse` flips the sign
+ * of a weight, but the weight still applies on the same result. Only with weight 0 does it invert the result.
  * @param defined the words after `weight` in the definition
  * @param listed the words after the name where it is tracked, which take precedence
  */
@@ -144,13 +149,13 @@ function readWeight(
   defined: readonly string[],
   listed: readonly string[],
 ): { readonly weight: number; readonly reverse: true | undefined } {
-  const [written = '0'] = [
+  const [weightText = '0'] = [
     listed[0] === 'weight' ? listed[1] : undefined,
     /^[-+]?\d+/.exec(defined[0] ?? '')?.[0],
   ].filter(
     (word) => word !== undefined && /^[-+]?\d+$/.test(word) && Math.abs(Number(word)) <= maxWeight + 1,
   );
-  const weight = Math.max(-maxWeight, Math.min(maxWeight, Number(written))) || 0;
+  const weight = Math.max(-maxWeight, Math.min(maxWeight, Number(weightText))) || 0;
   const isReverse = [...defined, ...listed].findLast((word) => word.endsWith('reverse')) === 'reverse';
   return isReverse ? { weight: -weight || 0, reverse: true } : { weight, reverse: undefined };
 }

@@ -1,11 +1,12 @@
 import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
 import type { Statement } from './statement.ts';
 
-/** The note for keywords that the importer does not read. */
+/** What to tell the user about keywords that the importer does not read. */
 interface KeywordAdvice {
   readonly keywords: RegExp;
   /** Whether it applies, where that depends on a value or on the rest of the file. */
   readonly applies?: (line: Statement) => boolean;
+  /** Creates the note, and so decides its kind: dropped, changed or only information. */
   readonly note: typeof droppedNote;
   readonly text: string;
   /** Whether each statement gets its own note, because each needs its own replacement. */
@@ -33,7 +34,7 @@ function hasAddressOnOtherLink({ children = [] }: Statement): boolean {
 }
 
 /** What to tell the user about each keyword that has no equivalent field in our objects. The first match counts. */
-export const advice: readonly KeywordAdvice[] = [
+export const keywordAdvice: readonly KeywordAdvice[] = [
   {
     keywords: anyKeywordOf('vrrp_(?:startup_delay|delay_after_boot)'),
     applies: (line) => Number(line.words[0]) > 0,
@@ -192,15 +193,19 @@ export const advice: readonly KeywordAdvice[] = [
   },
 ];
 
-/** Returns the notes of a block and of all blocks in it, and one for whatever was not read. Each is returned once. */
-export function takeNotes(block: Statement): readonly Note[] {
+/**
+ * Returns the notes for the user of a block and of all blocks in it, and adds notes for the statements that the
+ * importer has not read. It marks the block as done, so that a later call does not return them again.
+ */
+export function collectNotesOnce(block: Statement): readonly Note[] {
   const notes = block.notes.splice(0);
   if (block.state === 'skipped') return notes;
   block.state = 'skipped';
   const { children = [] } = block;
   const unread = Map.groupBy(
     children.filter(({ state }) => state === 'unread'),
-    (line) => advice.find((entry) => entry.keywords.test(line.keyword) && entry.applies?.(line) !== false),
+    (line) =>
+      keywordAdvice.find((entry) => entry.keywords.test(line.keyword) && entry.applies?.(line) !== false),
   );
   const unreadNotes = [...unread].flatMap(([entry, statements]) => {
     if (entry === undefined) return statements.map((statement) => describeUnknown(statement, block));
@@ -210,10 +215,17 @@ export function takeNotes(block: Statement): readonly Note[] {
       return entry.note(group[0]?.at ?? block.at, `${[...keywords].join(', ')}. ${entry.text}`);
     });
   });
-  return [...notes, ...unreadNotes, ...children.filter(({ state }) => state !== 'unread').flatMap(takeNotes)];
+  return [
+    ...notes,
+    ...unreadNotes,
+    ...children.filter(({ state }) => state !== 'unread').flatMap(collectNotesOnce),
+  ];
 }
 
-/** keepalived logs an unknown keyword and goes on, but it does not skip its block. */
+/**
+ * Returns the note for a keyword that keepalived does not know either. keepalived logs it and goes on, but does not
+ * skip its block: it reads the contents as part of the enclosing block.
+ */
 function describeUnknown({ at, keyword, children }: Statement, parent: Statement): Note {
   // Only a plain word is quoted in the note, because other text may be the rest of a broken line with a password.
   const name = /^[A-Za-z][A-Za-z_-]*$/.test(keyword) ? quote(keyword) : 'This';
@@ -227,6 +239,7 @@ function describeUnknown({ at, keyword, children }: Statement, parent: Statement
   return droppedNote(at, `${fact}. keepalived ${effect} than the manifests do.`);
 }
 
+/** Whether a statement is or contains one of keepalived's top-level blocks. */
 function hasSection({ keyword, children }: Statement): boolean {
   return (
     children !== undefined &&

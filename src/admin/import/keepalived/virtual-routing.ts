@@ -5,6 +5,10 @@ import type { Statement } from './statement.ts';
 /** keepalived counts down from here for rules without a priority. */
 const firstRulePriority = 16_384;
 
+/**
+ * Addresses from the director's failover settings. `adoptAddresses` are the VIPs that it takes over from keepalived,
+ * and `gatewayAddresses` the default gateways of NAT servers.
+ */
 type Addresses = Partial<
   Record<'adoptAddresses' | 'gatewayAddresses' | 'directors', readonly IpAddress[] | undefined>
 >;
@@ -24,7 +28,7 @@ export function readVirtualRouting(
     listAddresses(instance, [...directors, ...gatewayAddresses]).filter(({ vip }) => adopted.has(vip));
   const specs = root.blocks('vrrp_instance').flatMap((instance): VirtualRoutingSpec[] => {
     const instanceAddresses = listAdopted(instance);
-    const vip = (instanceAddresses[0] ?? listPartners(root, instance).flatMap(listAdopted)[0])?.vip;
+    const vip = (instanceAddresses[0] ?? listSyncGroupMembers(root, instance).flatMap(listAdopted)[0])?.vip;
     if (vip === undefined) return [];
     const routes = readLines(instance, 'route').map((route) => route.replaceAll(/(?<=^| )gw /g, 'via '));
     const rules = readLines(instance, 'rule').map(withPriority);
@@ -39,7 +43,10 @@ export function readVirtualRouting(
   return specs.length > 0 ? specs : undefined;
 }
 
-/** @param connected addresses in subnets that every director has anyway */
+/**
+ * Lists the addresses of an instance, each with its prefix length if that adds a route to a new subnet.
+ * @param connected addresses in subnets that every director has anyway
+ */
 function listAddresses(instance: Statement, connected: readonly IpAddress[]): readonly VirtualRoutingSpec[] {
   return instance.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').map((line) => {
     const vip = line.address(line.keyword);
@@ -52,7 +59,7 @@ function listAddresses(instance: Statement, connected: readonly IpAddress[]): re
 }
 
 /** Lists the instances in the same sync group. */
-function listPartners(root: Statement, { words: [name = ''] }: Statement): readonly Statement[] {
+function listSyncGroupMembers(root: Statement, { words: [name = ''] }: Statement): readonly Statement[] {
   const names = root
     .blocks('vrrp_sync_group')
     .map((group) => group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]))

@@ -3,7 +3,7 @@ import { ipFamily, ipToBigInt, tryParseIpAddress, type IpFamily } from '#base';
 import type { DeepPartial } from '../importer.ts';
 import { changedNote, droppedNote, quote, infoNote, sourceError, type Note } from '../notes.ts';
 import type { FirewallMarks } from '../table/firewall-marks.ts';
-import { describeService } from '../table/fit-service.ts';
+import { formatServiceAddresses } from '../table/importable-service.ts';
 import { settingsKey } from '../table/merge-services.ts';
 import { failedServersMessage } from '../table/running-host.ts';
 import type {
@@ -17,11 +17,14 @@ import { readCheck, readCheckerSettings } from './checkers.ts';
 import { ipFamilies, readSelector, type Selector } from './groups.ts';
 import type { ScriptReader } from './scripts.ts';
 import { boolean, integer, leadingInteger, text, type ValueReader, type Statement } from './statement.ts';
-import { takeNotes } from './unread.ts';
+import { collectNotesOnce } from './unread.ts';
 
 const defaultPersistenceSeconds = 360;
 const maxWeight = 2 ** 31 - 1;
-/** Groups multiply addresses by real servers, so a short file could describe any number. */
+/**
+ * The limit of real server entries in the IPVS table. A virtual_server_group multiplies its addresses by the real
+ * servers, so a short file could describe any number.
+ */
 const maxEntries = 500_000;
 
 type Traffic = Pick<TableService, 'addresses' | 'ports' | 'isGrouped'>;
@@ -35,27 +38,27 @@ export function readVirtualServers(
   const groups = Map.groupBy(root.blocks('virtual_server_group'), ({ words }) => words[0]);
   const unused = new Set([...groups.values()].flat());
   let entries = 0;
-  const count = (line: Statement, selector: Selector, servers: number): Selector => {
-    entries += ('mark' in selector ? 1 : selector.addresses.length) * servers;
+  const countEntries = (line: Statement, selector: Selector, serverCount: number): Selector => {
+    entries += ('mark' in selector ? 1 : selector.addresses.length) * serverCount;
     if (entries > maxEntries)
       throw sourceError(line.at, `the table has more than ${maxEntries} entries; import it in parts`);
     return selector;
   };
   const services = root.blocks('virtual_server').flatMap((block) => {
-    const servers = block.blocks('real_server').length;
+    const serverCount = block.blocks('real_server').length;
     const name = `virtual_server ${quote(block.words.join(' '))}`;
     if (block.words[0] !== 'group') {
-      const selector = count(block, readSelector(block, block.words), servers);
-      if (servers > 0) return readVirtualServer(block, [selector], marks, scripts);
+      const selector = countEntries(block, readSelector(block, block.words), serverCount);
+      if (serverCount > 0) return readVirtualServer(block, [selector], marks, scripts);
     }
-    if (servers === 0) return block.ignore(`${name} has no real_server`) ?? [];
+    if (serverCount === 0) return block.ignore(`${name} has no real_server`) ?? [];
     const [group] = groups.get(block.words[1]) ?? [];
     if (group?.children?.[0] === undefined)
       return block.ignore(`${name} names no group with addresses`) ?? [];
     unused.delete(group);
     const selectors = group.children.map((line) => {
       line.state = 'read';
-      return count(line, readSelector(line, [line.keyword, ...line.words]), servers);
+      return countEntries(line, readSelector(line, [line.keyword, ...line.words]), serverCount);
     });
     return readVirtualServer(block, selectors, marks, scripts);
   });
@@ -89,26 +92,26 @@ function readVirtualServer(
       readPersistence(block) ?? (hasAllPorts ? { timeoutSeconds: defaultPersistenceSeconds } : undefined),
     onePacket: block.readAll('ops').length > 0,
     sourceNat,
-    deletesFailedServers: servers.some(({ check }) => check !== undefined) && !isInhibited(block),
+    deletesFailedServers: servers.some(({ check }) => check !== undefined) && !hasInhibitOnFailure(block),
     quorum: readQuorum(block, servers, sorryServer !== undefined),
     servers,
     sorryServer,
   };
-  const names = describeService({ addresses: traffic.flatMap(({ addresses }) => addresses) });
+  const serviceName = formatServiceAddresses({ addresses: traffic.flatMap(({ addresses }) => addresses) });
   for (const { at } of block.words[0] === 'group' ? block.readAll('persistence_granularity') : [])
     block.notes.push(
       changedNote(
         at,
-        `persistence_granularity now applies to ${names}. keepalived 2.2 ignores it for a group.`,
+        `persistence_granularity now applies to ${serviceName}. keepalived 2.2 ignores it for a group.`,
       ),
     );
   if (servers.some(({ check }) => check !== undefined))
     block.notes.push(infoNote(block.at, failedServersMessage));
   if (traffic[0] !== undefined) scripts.readServiceHooks(block, traffic[0]);
-  // Notes are printed above their service. If the block gives no service, they are printed with the notes of the whole
-  // file.
+  // A note tells the user of a difference from keepalived, and is printed above its service. If the block gives no
+  // service, its notes are printed with those of the whole file.
   if (traffic.length === 0) block.state = 'skipped';
-  return traffic.map((part) => ({ ...settings, ...part, notes: takeNotes(block) }));
+  return traffic.map((part) => ({ ...settings, ...part, notes: collectNotesOnce(block) }));
 }
 
 /**
@@ -125,12 +128,20 @@ function readFullNat(block: Statement): true | undefined {
   return true;
 }
 
-function isInhibited(block: Statement): boolean {
+/**
+ * Whether `inhibit_on_failure` applies to any real server. keepalived then gives a failed server weight 0 instead of
+ * deleting it.
+ */
+function hasInhibitOnFailure(block: Statement): boolean {
   const read = (statement: Statement): boolean | undefined => statement.value('inhibit_on_failure', boolean);
   const inherited = read(block);
   return block.blocks('real_server').some((server) => (read(server) ?? inherited) === true);
 }
 
+/**
+ * Returns the addresses and ports of each service that a virtual_server describes. `isGrouped` marks a service by
+ * firewall mark.
+ */
 function readTraffic(
   block: Statement,
   selectors: readonly Selector[],
@@ -171,7 +182,7 @@ function readRealServers(
 ): readonly TableServer[] {
   const settings = readCheckerSettings(block, { scripts });
   const weight = block.value('weight', leadingInteger(1, maxWeight)) ?? 1;
-  // `isInhibited` evaluates this keyword only in some cases. Reading it here keeps it from being reported as unknown.
+  // `hasInhibitOnFailure` evaluates this keyword only in some cases. Reading it here keeps it from being reported as unknown.
   block.readAll('inhibit_on_failure');
   const servers = new Map<string, TableServer>();
   for (const line of block.blocks('real_server')) {
@@ -308,7 +319,7 @@ function joinDuplicates(services: readonly TableService[]): readonly TableServic
       ...other.notes,
       (settingsOf(other) === settingsOf(first) ? infoNote : droppedNote)(
         other.at,
-        `The settings of this virtual_server: ${describeService(other)} already has one for this port, which gets its real servers.`,
+        `The settings of this virtual_server: ${formatServiceAddresses(other)} already has one for this port, which gets its real servers.`,
       ),
     ]);
     const servers = Map.groupBy(

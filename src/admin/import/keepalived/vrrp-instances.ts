@@ -22,14 +22,14 @@ interface Instance {
   readonly delaySeconds: number;
 }
 
-/** Instances that have one master. The first one sets the priority. */
+/** Instances that always have the same master. The first one sets the priority. */
 type Group = readonly [Instance, ...Instance[]];
 
 export interface ImportedInstances {
   readonly failover: Failover;
   /** The addresses of virtual servers. */
   readonly vips: readonly IpAddress[];
-  /** The addresses that no virtual server uses, and that are no gateway of NAT servers. */
+  /** The addresses that no virtual server uses, and that are not the default gateway of NAT servers. */
   readonly floating: readonly IpAddress[];
 }
 
@@ -87,7 +87,11 @@ export function readPriority(instance: Statement): number {
   );
 }
 
-/** Notes an instance whose VIPs keepalived closes with its firewall. @returns whether the instance is strict */
+/**
+ * Adds a note for the user if keepalived's own firewall rules drop the packets to the VIPs of an instance, which
+ * directors accept.
+ * @returns whether the instance is in strict mode
+ */
 function readStrictMode(block: Statement, globals: readonly Statement[]): boolean {
   const findGlobal = (keyword: string): Statement | undefined =>
     globals.flatMap((globalDefs) => globalDefs.readAll(keyword)).at(-1);
@@ -149,14 +153,17 @@ function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: str
     notes.push(infoNote(at, 'Directors add addresses without options such as label, scope or brd.'));
 }
 
-/** An address without a virtual server is a gateway if it is link-local, or in the network of NAT real servers. */
+/**
+ * Selects the addresses that servers use as their default gateway. An address without a virtual server counts as one if
+ * it is link-local, or in the network of NAT real servers.
+ */
 function selectGateways(
   unserved: readonly VrrpAddress[],
   natServices: readonly TableService[],
   allAddresses: readonly VrrpAddress[],
 ): readonly IpAddress[] {
   const servers = natServices.flatMap((service) => service.servers.map(({ address }) => address));
-  const isBesideServer = ({ line, ip }: VrrpAddress): boolean => {
+  const isInServerSubnet = ({ line, ip }: VrrpAddress): boolean => {
     const writtenPrefixLength = Number(/\/(\d+)$/.exec(line.keyword)?.[1] ?? Infinity);
     const family = ipFamily(ip);
     const prefixLength =
@@ -165,7 +172,9 @@ function selectGateways(
       isInCidr(server, { address: maskAddress(ip, prefixLength), prefixLength }),
     );
   };
-  const candidates = unserved.filter((address) => isInCidr(address.ip, linkLocal) || isBesideServer(address));
+  const candidates = unserved.filter(
+    (address) => isInCidr(address.ip, linkLocal) || isInServerSubnet(address),
+  );
   // Gateway addresses move only together with a VIP.
   const gateways =
     candidates.length === allAddresses.length ? [] : candidates.slice(0, maxGateways).map(({ ip }) => ip);
@@ -201,7 +210,7 @@ function groupInstances(
   const routable = gateways.filter((ip) => !isInCidr(ip, linkLocal));
   if (groups.filter((group) => group.some(hasAnyOf(routable))).length === 1) {
     const isMember = hasAnyOf([...routable, ...natVips]);
-    noteOverruled(groups.filter((group) => group.some(isMember)));
+    noteLostPriorities(groups.filter((group) => group.some(isMember)));
     join(isMember);
   }
   return groups
@@ -216,7 +225,7 @@ function groupInstances(
  * Joined groups follow the instance with the lowest ID. Adds a note to each group that loses its own priority or
  * preemption settings by that.
  */
-function noteOverruled(groups: readonly (readonly Instance[])[]): void {
+function noteLostPriorities(groups: readonly (readonly Instance[])[]): void {
   const [first, ...others] = groups
     .flatMap((group) => group.toSorted((a, b) => a.id - b.id).slice(0, 1))
     .toSorted((a, b) => a.id - b.id);
@@ -230,14 +239,14 @@ function noteOverruled(groups: readonly (readonly Instance[])[]): void {
  * Chooses new virtual router IDs. The old keepalived and the director's run side by side during a migration, so they
  * must not share an ID.
  */
-function chooseRouterIds(instances: readonly Instance[], groups: number): readonly number[] {
+function chooseRouterIds(instances: readonly Instance[], groupCount: number): readonly number[] {
   const taken = new Set(instances.map(({ id }) => id));
   const ids: number[] = [];
-  const wanted = Math.min(Math.max(groups, 1), maxInstances + 1);
+  const wanted = Math.min(Math.max(groupCount, 1), maxInstances + 1);
   for (let step = 0; step < 255 && ids.length < wanted; step++) {
     const id = ((defaultFailover().virtualRouterId - 1 + step) % 255) + 1;
-    // A director derives further IDs from each: one for the election by priority, and from the first one for routed
-    // VIPs.
+    // A director derives further IDs. From each ID it derives one for the election by priority, and from the first ID
+    // one for the election that routed VIPs have.
     if (taken.has(id) || taken.has(priorityElectionVrid(id))) continue;
     if (ids.length === 0) taken.add(routedElectionVrid(id));
     taken.add(id).add(priorityElectionVrid(id));
@@ -251,6 +260,10 @@ function chooseRouterIds(instances: readonly Instance[], groups: number): readon
   return ids;
 }
 
+/**
+ * Returns the failover settings for the groups. The first group gives the top-level priority, and each further one
+ * becomes an entry of `instances`.
+ */
 function describeElections([main, ...others]: readonly Group[], ids: readonly number[]): Failover {
   if (main === undefined) return {};
   const [first] = main;
@@ -282,8 +295,8 @@ function describeElections([main, ...others]: readonly Group[], ids: readonly nu
 }
 
 /**
- * Notes the elections that a cluster cannot import. All its directors have one configuration, so only a pool can name
- * preferred directors.
+ * Adds notes about the priorities and separate masters that a cluster cannot import. All its directors have one
+ * configuration, so only an AddressPool can name preferred directors.
  */
 function noteCluster([main, ...others]: readonly Group[]): void {
   if (main === undefined) return;
@@ -302,7 +315,10 @@ function noteJoined({ at, notes }: Statement, { block }: Instance, advice: strin
   );
 }
 
-/** The file does not say which subnets the host has, so every VIP is listed. */
+/**
+ * Lists the VIPs of each interface for `failover.interfaces`. A director would find the interface of a VIP by its
+ * subnet, but the file does not say which subnets the host has, so every VIP is listed.
+ */
 function listInterfaces(vips: readonly VrrpAddress[]): Failover['interfaces'] {
   const interfaces = [...Map.groupBy(vips, ({ device }) => device)].flatMap(([name, addresses]) =>
     name === undefined ? [] : { name, addresses: addresses.map(({ ip }) => ip) },

@@ -5,7 +5,10 @@ import { rejectLongLine } from '../table/source-words.ts';
 export interface Directive {
   readonly at: SourceLocation;
   readonly keyword: string;
-  /** Without its quotes, except for `real`. */
+  /**
+   * The text after `=`, without a trailing comment. Quotes around the whole value are removed, for every keyword.
+   * Quotes inside it, such as those of the request in a `real` line, stay.
+   */
   readonly value: string;
 }
 
@@ -13,8 +16,10 @@ export interface Directive {
 export type Settings = ReadonlyMap<string, Directive>;
 
 export interface VirtualSection {
+  /** The `virtual=` line. */
   readonly head: Directive;
   readonly settings: Settings;
+  /** The `real=` lines. */
   readonly reals: readonly Directive[];
   readonly notes: readonly Note[];
 }
@@ -38,28 +43,28 @@ const virtualKeywords = new Set(
   ).split(' '),
 );
 
-const alerts = 'directors have metrics and alerts for Prometheus';
-const noLogin = 'health checks do not log in';
+const alertsReason = 'directors have metrics and alerts for Prometheus';
+const noLoginReason = 'health checks do not log in';
 /** For each keyword that is not imported, the nearest replacement. */
 const droppedKeywords: Readonly<Record<string, string>> = {
   execute: 'Import that configuration too.',
   maintenancedir: 'Set "state: Drained" in the RealServer instead.',
 };
 /**
- * Why each keyword is not needed. Notes never show its value, which may be a password. Where a check gets weaker
- * without a login, `readCheck` adds a note of its own.
+ * Why each of these keywords is not needed. The message to the user never shows its value, which may be a password.
+ * Where a check gets weaker without a login, `readCheck` reports that separately.
  */
 const needlessKeywords: Readonly<Record<string, string>> = {
-  emailalert: alerts,
-  emailalertfrom: alerts,
-  emailalertfreq: alerts,
-  emailalertstatus: alerts,
-  smtp: alerts,
+  emailalert: alertsReason,
+  emailalertfrom: alertsReason,
+  emailalertfreq: alertsReason,
+  emailalertstatus: alertsReason,
+  smtp: alertsReason,
   callback: 'it runs only when the file changes; copy the manifests to each director instead',
   monitorfile: 'a director logs each change of health',
-  passwd: noLogin,
-  database: noLogin,
-  secret: noLogin,
+  passwd: noLoginReason,
+  database: noLoginReason,
+  secret: noLoginReason,
   autoreload: 'a director follows edits of its manifests',
   logfile: 'a director logs to standard error',
   supervised: 'a director stays in the foreground',

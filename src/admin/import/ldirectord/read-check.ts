@@ -60,7 +60,11 @@ export interface CheckedServer {
   readonly receive?: string | undefined;
 }
 
-/** @throws LvsError LVS_IMPORT_INVALID */
+/**
+ * Reads `checktype`. A number N, which makes ldirectord negotiate at every Nth check and only connect in between, is
+ * read as `negotiate`.
+ * @throws LvsError LVS_IMPORT_INVALID
+ */
 export function readCheckType(settings: Settings): (typeof checkTypes)[number] {
   const directive = settings.get('checktype');
   return /^\d+$/.test(directive?.value ?? '')
@@ -68,7 +72,11 @@ export function readCheckType(settings: Settings): (typeof checkTypes)[number] {
     : (readChoice(directive, checkTypes) ?? 'negotiate');
 }
 
-/** @returns undefined if ldirectord does not check the server @throws LvsError LVS_IMPORT_INVALID */
+/**
+ * Converts ldirectord's check of one server, and adds to `notes` what the user must know about the differences.
+ * @returns undefined if ldirectord does not check the server
+ * @throws LvsError LVS_IMPORT_INVALID
+ */
 export function readCheck(
   virtual: CheckedService,
   server: CheckedServer,
@@ -154,6 +162,10 @@ function reachabilityCheck({ isUdp }: CheckedService): Check {
   return isUdp ? { icmp: {} } : { tcp: {} };
 }
 
+/**
+ * Converts `checktype=negotiate`, in which ldirectord speaks the protocol of the service, sends `request` and expects
+ * `receive`.
+ */
 function readNegotiation(
   service: Service,
   virtual: CheckedService,
@@ -234,7 +246,7 @@ function readDnsQuery(request: string, receive: string, noteChange: (message: st
   return request === '' ? { name: '.', type: 'NS' } : { name: request, expect };
 }
 
-/** @returns the text that a Perl pattern matches, or undefined if it matches others too */
+/** Returns the text that a Perl pattern matches, or undefined if the pattern is more than literal text. */
 function toLiteral(pattern: string): string | undefined {
   return /[$()*+.?[\\^{|]/.test(pattern.replaceAll(/\\\W/g, ''))
     ? undefined

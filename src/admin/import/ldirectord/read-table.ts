@@ -29,7 +29,7 @@ import {
 import { readCheck, readCheckType, type CheckedService } from './read-check.ts';
 
 const methods = { gate: 'DR', masq: 'NAT', ipip: 'TUN' } as const;
-/** A limit is needed, because one short line can name a whole network. */
+/** The limit of real servers. It is needed because one short line can name a whole network. */
 const maxServers = 50_000;
 
 /** Returns the table that ldirectord 4 makes while all servers are up. @throws LvsError LVS_IMPORT_INVALID */
@@ -37,7 +37,7 @@ export function readLdirectordTable(input: ImportInput): LvsTable {
   const { globals, virtuals, notes } = parseSections(input.file);
   const marks = readFirewallMarks(input);
   const scripts = new ScriptList(input.target);
-  const reader = new VirtualReader(globals, new NameResolver(input.files), marks, scripts);
+  const reader = new VirtualSectionReader(globals, new NameResolver(input.files), marks, scripts);
   const tableNotes = [...notes];
   const services = virtuals.flatMap((virtual) => reader.read(virtual, tableNotes) ?? []);
   const serverWithBodyCheck = services
@@ -53,7 +53,7 @@ export function readLdirectordTable(input: ImportInput): LvsTable {
   return scripts.addTo({ services, notes: tableNotes });
 }
 
-class VirtualReader {
+class VirtualSectionReader {
   readonly #globals: Settings;
   readonly #names: NameResolver;
   readonly #marks: FirewallMarks;
@@ -77,15 +77,15 @@ class VirtualReader {
     const { at } = head;
     const notes = [...section.notes];
     const family = head.keyword === 'virtual6' ? 'IPv6' : 'IPv4';
-    const isGrouped = /^\d+$/.test(head.value);
-    const traffic = isGrouped
+    const isFirewallMark = /^\d+$/.test(head.value);
+    const traffic = isFirewallMark
       ? this.#readMark(section, family, notes)
       : this.#readAddress(section, family, notes);
     if (traffic === undefined) {
       append(tableNotes, notes);
       return undefined;
     }
-    const id = isGrouped ? `${family} ${head.value}` : JSON.stringify(traffic);
+    const id = isFirewallMark ? `${family} ${head.value}` : JSON.stringify(traffic);
     const earlier = this.#seen.get(id);
     if (earlier !== undefined) throw sourceError(at, `line ${earlier.line} has this virtual service already`);
     this.#seen.set(id, at);
@@ -96,9 +96,9 @@ class VirtualReader {
       settings,
       globals: this.#globals,
       scripts: this.#scripts,
-      host: isGrouped ? head.value : (traffic.addresses[0] ?? ''),
+      host: isFirewallMark ? head.value : (traffic.addresses[0] ?? ''),
       isUdp,
-      port: isGrouped ? 0 : (traffic.ports[0]?.port ?? 0),
+      port: isFirewallMark ? 0 : (traffic.ports[0]?.port ?? 0),
     };
     this.#readFallbackCommand(virtual, traffic.addresses[0], notes);
     const isOff = readCheckType(settings) === 'off';
@@ -106,7 +106,7 @@ class VirtualReader {
       notes.push(infoNote(at, 'The service has no real servers, because checktype=off enables none.'));
     const servers = isOff ? [] : reals.flatMap((real) => this.#readReal(real, virtual, family, notes));
     const fallback = family === 'IPv6' ? 'fallback6' : 'fallback';
-    const sorry = settings.get(fallback) ?? (isGrouped ? undefined : this.#globals.get(fallback));
+    const sorry = settings.get(fallback) ?? (isFirewallMark ? undefined : this.#globals.get(fallback));
     // The manual says that quiescent is on by default, but the program has it off.
     const quiescent = readChoice(settings.get('quiescent') ?? this.#globals.get('quiescent'), ['yes', 'no']);
     const deletesFailedServers = quiescent !== 'yes' && servers.some(({ check }) => check);
@@ -115,11 +115,11 @@ class VirtualReader {
       at,
       name: settings.get('servicename')?.value,
       ...traffic,
-      isGrouped,
+      isGrouped: isFirewallMark,
       deletesFailedServers,
       hasLostServers: !isOff && reals.length > 0 && servers.length === 0,
       ...readScheduling(section, family, notes),
-      onePacket: readChoice(settings.get('ops'), ['yes', 'no']) === 'yes' && isUdp && !isGrouped,
+      onePacket: readChoice(settings.get('ops'), ['yes', 'no']) === 'yes' && isUdp && !isFirewallMark,
       // A later line for the same server replaces the earlier one.
       servers: [
         ...new Map(
@@ -171,10 +171,10 @@ class VirtualReader {
     family: IpFamily,
     notes: Note[],
   ): ReturnType<FirewallMarks['find']> {
-    const { host, port: written } = splitEndpoint(value);
-    if (written === undefined)
+    const { host, port: portText } = splitEndpoint(value);
+    if (portText === undefined)
       throw sourceError(at, `virtual must be ADDRESS:PORT or a firewall mark, not ${quote(value)}`);
-    const port = this.#names.port(written, at);
+    const port = this.#names.port(portText, at);
     const protocol = readChoice(settings.get('protocol'), ['TCP', 'UDP']) ?? (port === 53 ? 'UDP' : 'TCP');
     const ip = this.#readHost(host, family, at, notes);
     return ip && { addresses: [ip], ports: [{ protocol, port }] };
@@ -204,8 +204,8 @@ class VirtualReader {
         at,
         'real must be ADDRESS[->ADDRESS][:PORT] gate|masq|ipip [WEIGHT] ["REQUEST", "RECEIVE"] [l:N] [u:N]',
       );
-    const { host, port: written = '0' } = splitEndpoint(target);
-    const port = this.#names.port(written, at);
+    const { host, port: portText = '0' } = splitEndpoint(target);
+    const port = this.#names.port(portText, at);
     const server = {
       at,
       port,

@@ -1,7 +1,10 @@
 import { droppedNote, quote, type Note } from '../notes.ts';
 import type { Field } from './field.ts';
 
-/** Reads the BGP settings of both formats: the old ConfigMap writes `peerASN` as `peer-asn`. */
+/**
+ * Reads BGP settings in both of MetalLB's formats, the custom resources and the old ConfigMap, which writes `peerASN`
+ * as `peer-asn`. It remembers which fields were read.
+ */
 export class BgpFields {
   readonly #spec: Field;
   readonly #read = new Set<string>();
@@ -33,8 +36,8 @@ export class BgpFields {
   }
 
   /**
-   * Returns a note for each field that was not read and has an effect. It quotes no value.
-   * @param advice by the name of a field
+   * Returns a note for the user about each field that was not read and has an effect. It quotes no value.
+   * @param advice what to do instead, by the name of a field
    * @param defaults the values that the API server fills in
    */
   noteUnread(

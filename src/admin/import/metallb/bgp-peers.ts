@@ -15,6 +15,7 @@ const defaultMetalLbNamespace = 'metallb-system';
  */
 const directorNamespace = 'lvs-directors';
 
+/** What to tell the user about each field of a peer that has no equivalent. */
 const peerAdvice = {
   routerID: 'Each director uses its own IPv4 address.',
   enableGracefulRestart:
@@ -30,6 +31,7 @@ export function convertPeers({ peers, bfdProfiles }: MetalLbConfiguration): Impo
   };
 }
 
+/** Returns the BGPPeer, or a note for the user that says why the peer is left out. */
 function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedObject | Note {
   const { name, at } = peer;
   const fields = new BgpFields(peer.spec);

@@ -6,6 +6,7 @@ import type { Advertisement, MetalLbConfiguration, Route } from './configuration
 import type { Field } from './field.ts';
 
 const noAggregation = 'Directors announce each VIP by itself. Aggregate on the router.';
+/** What to tell the user about each field of an advertisement that has no equivalent. */
 const advice = {
   aggregationLength: noAggregation,
   aggregationLengthV6: noAggregation,
@@ -13,7 +14,10 @@ const advice = {
   serviceSelectors: 'All VIPs of a pool are announced. Give the other Services a pool of their own.',
 };
 
-/** @param known the fields that the caller reads */
+/**
+ * Reads how a BGP advertisement announces its pools, and returns notes about the fields that are not imported.
+ * @param known the fields that the caller reads itself
+ */
 export function readRoute(
   spec: Field,
   known: readonly string[] = [],
@@ -49,11 +53,11 @@ export function convertRoutes(
   );
   const communities = [...new Set(attributes.flatMap(([routeCommunities]) => routeCommunities))];
   const preferences = [...new Set(routes.flatMap(({ localPreference }) => localPreference ?? []))];
-  const isToAll = routes.length === 0 || routes.some(({ peers }) => peers.length === 0);
+  const goesToAllPeers = routes.length === 0 || routes.some(({ peers }) => peers.length === 0);
   const differ = (parts: readonly unknown[]): boolean => parts.some((part) => !isEqualJson(part, parts[0]));
   const peerNames = [...new Set(routes.flatMap(({ peers }) => peers))];
   const peerFamilies = allPeers
-    .filter(({ name }) => isToAll || peerNames.includes(name))
+    .filter(({ name }) => goesToAllPeers || peerNames.includes(name))
     .map(({ spec }) => tryParseIpAddress(String(new BgpFields(spec).get('peerAddress').value)))
     .flatMap((ip) => (ip === undefined ? [] : ipFamily(ip)));
   // MetalLB's FRR mode can announce both IP families in one session. Directors need a peer of each family.
@@ -71,7 +75,7 @@ export function convertRoutes(
   ];
   return {
     routed: {
-      peers: isToAll ? undefined : peerNames,
+      peers: goesToAllPeers ? undefined : peerNames,
       communities: communities.length > 0 ? communities : undefined,
       localPreference: preferences[0],
     },

@@ -25,9 +25,9 @@ export interface NamedSpec {
 
 /** How a BGP advertisement announces its pools. */
 export interface Route {
-  /** Without any, all peers get it. */
+  /** The names of the peers that get the route. If it is empty, all peers do. */
   readonly peers: readonly string[];
-  /** Numbers or aliases. */
+  /** Each is the value of a community, such as `65535:65282`, or an alias for one. */
   readonly communities: readonly Field[];
   readonly localPreference: number | undefined;
 }
@@ -35,14 +35,16 @@ export interface Route {
 export interface Advertisement {
   readonly protocol: 'layer2' | 'bgp';
   readonly at: SourceLocation;
-  /** Without names and selectors, it applies to all pools. */
+  /** If both `pools` and `poolSelectors` are empty, the advertisement applies to all pools. */
   readonly pools: readonly { readonly name: string; readonly at: SourceLocation }[];
   readonly poolSelectors: readonly LabelSelector[];
-  /** A node must match one of them. Without any, all nodes announce. */
+  /** A node must match one of them to announce. If the list is empty, all nodes announce. */
   readonly nodeSelectors: readonly LabelSelector[];
+  /** MetalLB's `preferredNodeSelectors`. */
   readonly preferences: readonly { readonly weight: number; readonly selector: LabelSelector }[];
-  /** Without any, MetalLB announces on all. */
+  /** If there is none, MetalLB announces on all interfaces. */
   readonly interfaces?: readonly { readonly name: string; readonly at: SourceLocation }[];
+  /** Empty for L2. */
   readonly routes: readonly Route[];
   readonly notes: readonly Note[];
 }
@@ -63,6 +65,6 @@ export interface MetalLbConfiguration {
   /** The values of BGP communities, by their aliases. */
   readonly communities: Map<string, string>;
   readonly services: MetalLbService[];
-  /** The notes that belong to no pool. */
+  /** The notes for the user, about differences from MetalLB, that belong to no pool. */
   readonly notes: Note[];
 }

@@ -76,7 +76,7 @@ export class Field {
     return value;
   }
 
-  /** Returns a note for each field that is not one of these. */
+  /** Returns a note for the user about each field of this mapping whose key is not in `known`. */
   noteUnknown(known: readonly string[]): readonly Note[] {
     return this.fields()
       .filter(({ key }) => !known.includes(key))

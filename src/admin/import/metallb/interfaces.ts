@@ -1,4 +1,7 @@
-/** MetalLB announces on interfaces without an address too. Directors do so only for the VIPs of `failover.interfaces`. */
+/**
+ * Converts the `interfaces` of L2 advertisements into advice. MetalLB also announces on an interface that has no
+ * address in the VIP's subnet. Directors do so only for the VIPs that are listed in `failover.interfaces`.
+ */
 import { ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpRange } from '#base';
 import { changedNote, droppedNote, quote, type Note, type SourceLocation } from '../notes.ts';
 import type { Advertisement } from './configuration.ts';

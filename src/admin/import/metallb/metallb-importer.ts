@@ -15,7 +15,7 @@ import { convertPeers } from './bgp-peers.ts';
 import type { MetalLbConfiguration, MetalLbPool, MetalLbService } from './configuration.ts';
 import { noteInterfaces, type AdvertisedPool } from './interfaces.ts';
 import { convertAddresses } from './pool-addresses.ts';
-import { convertAdmission, noteOrder } from './pool-admission.ts';
+import { convertPoolAccess, notePoolOrder } from './pool-admission.ts';
 import { convertAnnouncement, isAdvertisedBy } from './pool-announcement.ts';
 import { readConfiguration } from './read-objects.ts';
 
@@ -30,11 +30,11 @@ export const metallbImporter: Importer = {
 function convertConfiguration(configuration: MetalLbConfiguration): ImportResult {
   const { pools, advertisements, services } = configuration;
   rejectDuplicates(pools);
-  const admissions = pools.map(convertAdmission);
+  const poolAccesses = pools.map(convertPoolAccess);
   const addressesWithoutPool = Map.groupBy(services.flatMap(addressUsesOf), ({ address }) => address);
   const advertised: AdvertisedPool[] = [];
-  const objects = admissions.map((admission): ImportedObject => {
-    const { pool, namespaces, namespaceSelector, isDefault } = admission;
+  const objects = poolAccesses.map((access): ImportedObject => {
+    const { pool, namespaces, namespaceSelector, isDefault } = access;
     const addresses = convertAddresses(pool);
     const poolAdvertisements = advertisements.filter((advertisement) => isAdvertisedBy(pool, advertisement));
     const { announce, notes } = convertAnnouncement(
@@ -59,8 +59,8 @@ function convertConfiguration(configuration: MetalLbConfiguration): ImportResult
       notes: [
         ...pool.notes,
         ...addresses.notes,
-        ...admission.notes,
-        ...noteOrder(admission, admissions),
+        ...access.notes,
+        ...notePoolOrder(access, poolAccesses),
         ...notes,
       ],
     };
@@ -134,15 +134,15 @@ function takeAddressUses(
     return ip !== undefined && ranges.some((range) => isInIpRange(ip, range));
   });
   for (const [address] of taken) uses.delete(address);
-  return taken.map(([, holders]) => holders);
+  return taken.map(([, addressUses]) => addressUses);
 }
 
 /**
  * Returns the namespaces whose Services share an address. MetalLB lets any namespaces do that. Our pool must list them
  * in `shareAddressesWith`, or only one would keep the address.
  */
-function namespacesThatShare(holders: readonly AddressUse[][]): readonly string[] {
-  const shared = holders
+function namespacesThatShare(usesByAddress: readonly AddressUse[][]): readonly string[] {
+  const shared = usesByAddress
     .map((uses) => [...new Set(uses.map(({ service }) => service.namespace))])
     .filter((namespaces) => namespaces.length > 1);
   return [...new Set(shared.flat())].toSorted();

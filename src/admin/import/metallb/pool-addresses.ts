@@ -26,10 +26,10 @@ export interface PoolAddresses {
 
 export function convertAddresses({ addresses, avoidBuggyIPs }: MetalLbPool): PoolAddresses {
   if (!addresses.isSet) throw addresses.error('is missing or empty');
-  const written = [...new Set(addresses.items().map(readRange))];
-  const withoutBuggyIps = avoidBuggyIPs.flag(false) ? written.flatMap(avoidFirstAndLast) : written;
-  const fits = withoutBuggyIps.length <= Math.max(maxRanges, written.length);
-  const texts = fits ? withoutBuggyIps : written;
+  const sourceRanges = [...new Set(addresses.items().map(readRange))];
+  const withoutBuggyIps = avoidBuggyIPs.flag(false) ? sourceRanges.flatMap(avoidFirstAndLast) : sourceRanges;
+  const fits = withoutBuggyIps.length <= Math.max(maxRanges, sourceRanges.length);
+  const texts = fits ? withoutBuggyIps : sourceRanges;
   const advice = `Leaving out .0 and .255 takes more than ${maxRanges} ranges. List only those that you need.`;
   return {
     texts,

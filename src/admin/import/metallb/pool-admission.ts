@@ -7,17 +7,17 @@ import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
 import type { MetalLbPool } from './configuration.ts';
 import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
 
-export interface Admission {
+export interface PoolAccess {
   readonly pool: MetalLbPool;
   readonly namespaces: readonly string[];
   readonly namespaceSelector: LabelSelector | undefined;
   readonly isDefault: boolean;
-  /** MetalLB tries pools in the ascending order of this. */
+  /** The pool's priority in MetalLB, which tries pools with a lower rank first. */
   readonly rank: number;
   readonly notes: readonly Note[];
 }
 
-export function convertAdmission(pool: MetalLbPool): Admission {
+export function convertPoolAccess(pool: MetalLbPool): PoolAccess {
   const { allocation, autoAssign } = pool;
   if (allocation?.isSet !== true)
     return {
@@ -33,8 +33,8 @@ export function convertAdmission(pool: MetalLbPool): Admission {
   ];
   const namespaces = [...new Set(allocation.get('namespaces').texts())];
   const selectors = readSelectors(allocation.get('namespaceSelectors'));
-  const united = uniteSelectors(selectors);
-  if (selectors.length > 1 && united === undefined) {
+  const unitedSelector = uniteSelectors(selectors);
+  if (selectors.length > 1 && unitedSelector === undefined) {
     const message =
       'All namespaceSelectors but the first. A pool has one selector; list the other namespaces by name.';
     notes.push(droppedNote(allocation.get('namespaceSelectors').at, message));
@@ -48,12 +48,12 @@ export function convertAdmission(pool: MetalLbPool): Admission {
       `annotation networking.lvs-operator.io/address-pool: ${pool.name}, which any Service of its namespaces may set.`;
     notes.push(droppedNote(allocation.get('serviceSelectors').at, message));
   }
-  const isForAll = namespaces.length + selectors.length === 0 || selectors.some(selectsAll);
+  const isForAllNamespaces = namespaces.length + selectors.length === 0 || selectors.some(selectsAll);
   const priority = allocation.get('priority').number(0);
   return {
     pool,
-    namespaces: isForAll ? ['*'] : namespaces,
-    namespaceSelector: isForAll ? undefined : (united ?? selectors[0]),
+    namespaces: isForAllNamespaces ? ['*'] : namespaces,
+    namespaceSelector: isForAllNamespaces ? undefined : (unitedSelector ?? selectors[0]),
     isDefault: autoAssign && !hasServiceSelector,
     rank: priority > 0 ? priority : Number.MAX_SAFE_INTEGER,
     notes,
@@ -64,11 +64,11 @@ export function convertAdmission(pool: MetalLbPool): Admission {
  * Default pools are tried in the order of their names. Returns a note if that puts another pool before this one,
  * although MetalLB tries it later.
  */
-export function noteOrder(admission: Admission, all: readonly Admission[]): readonly Note[] {
-  const { pool, rank, isDefault } = admission;
-  const earlierPool = all.find(
+export function notePoolOrder(access: PoolAccess, allPools: readonly PoolAccess[]): readonly Note[] {
+  const { pool, rank, isDefault } = access;
+  const earlierPool = allPools.find(
     (other) =>
-      other.isDefault && other.rank > rank && other.pool.name < pool.name && mayOverlap(admission, other),
+      other.isDefault && other.rank > rank && other.pool.name < pool.name && mayOverlap(access, other),
   );
   if (!isDefault || earlierPool === undefined) return [];
   const message =
@@ -77,8 +77,9 @@ export function noteOrder(admission: Admission, all: readonly Admission[]): read
   return [changedNote(pool.allocation?.at ?? pool.at, message)];
 }
 
-function mayOverlap(a: Admission, b: Admission): boolean {
-  const isOpen = ({ namespaces, namespaceSelector }: Admission): boolean =>
+/** Whether some namespace may be allowed to use both pools. */
+function mayOverlap(a: PoolAccess, b: PoolAccess): boolean {
+  const isOpen = ({ namespaces, namespaceSelector }: PoolAccess): boolean =>
     namespaces.includes('*') || namespaceSelector !== undefined;
   return isOpen(a) || isOpen(b) || a.namespaces.some((name) => b.namespaces.includes(name));
 }

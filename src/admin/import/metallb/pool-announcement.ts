@@ -77,12 +77,12 @@ function convertPreferredNodes(advertisements: readonly Advertisement[]): Select
   const [first] = preferencesByWeight;
   if (first === undefined) return { notes: [] };
   const heaviest = preferencesByWeight.filter(({ weight }) => weight === first.weight);
-  const united = uniteSelectors(heaviest.map(({ selector }) => selector));
-  const isLossless = united !== undefined && heaviest.length === preferencesByWeight.length;
+  const unitedSelector = uniteSelectors(heaviest.map(({ selector }) => selector));
+  const isLossless = unitedSelector !== undefined && heaviest.length === preferencesByWeight.length;
   const message =
     'Nodes are preferred or not, so only the preferredNodeSelectors with the highest weight count.';
   return {
-    selector: united ?? first.selector,
+    selector: unitedSelector ?? first.selector,
     notes: advertisements.flatMap(({ at, preferences }) =>
       isLossless || preferences.length === 0 ? [] : [changedNote(at, message)],
     ),

@@ -42,10 +42,10 @@ export function readConfiguration({ name: file, text }: SourceFile): MetalLbConf
     services: [],
     notes: [],
   };
-  const others: Field[] = [];
+  const skippedObjects: Field[] = [];
   for (const object of readFields(text, (line) => ({ file, line })).flatMap(unwrapList))
-    if (!readObject(object, text, configuration)) others.push(object);
-  for (const [kind, objects] of Map.groupBy(others, (object) => object.get('kind').text())) {
+    if (!readObject(object, text, configuration)) skippedObjects.push(object);
+  for (const [kind, objects] of Map.groupBy(skippedObjects, (object) => object.get('kind').text())) {
     const message = `${formatCount(objects.length, 'object')} of the kind ${quote(kind)}: no configuration of MetalLB.`;
     configuration.notes.push(...objects.slice(0, 1).map(({ at }) => infoNote(at, `Skipped ${message}`)));
   }
@@ -62,9 +62,9 @@ function unwrapList(document: Field): readonly Field[] {
 
 /** @returns false if the object does not configure MetalLB */
 function readObject(object: Field, text: string, into: MetalLbConfiguration): boolean {
-  const old = findOldConfiguration(object);
-  if (old !== undefined) {
-    readOldConfiguration(old, into);
+  const oldConfiguration = findOldConfiguration(object);
+  if (oldConfiguration !== undefined) {
+    readOldConfiguration(oldConfiguration, into);
     return true;
   }
   const kind = object.get('kind').text();
@@ -72,14 +72,14 @@ function readObject(object: Field, text: string, into: MetalLbConfiguration): bo
   if (group === 'v1' && kind === 'Service') return readService(object, into);
   if (group === 'v1' && kind === 'ConfigMap') return readOldConfigMap(object, text, into);
   if (group === 'frrk8s.metallb.io' && kind === 'FRRConfiguration') {
-    const message = `${nameObject(object)} stays with frr-k8s. docs/guides/bgp.md has one that announces the VIPs.`;
+    const message = `${formatObjectName(object)} stays with frr-k8s. docs/guides/bgp.md has one that announces the VIPs.`;
     into.notes.push(infoNote(object.at, message));
     return true;
   }
   if (group !== 'metallb.io' || statusKinds.has(kind)) return false;
   const reader = readers.get(kind);
   if (reader === undefined)
-    into.notes.push(droppedNote(object.at, `${nameObject(object)}. This kind has no equivalent.`));
+    into.notes.push(droppedNote(object.at, `${formatObjectName(object)}. This kind has no equivalent.`));
   else {
     reader(object, into);
     into.notes.push(...object.noteUnknown(['apiVersion', 'kind', 'metadata', 'spec', 'status']));
@@ -87,7 +87,7 @@ function readObject(object: Field, text: string, into: MetalLbConfiguration): bo
   return true;
 }
 
-function nameObject(object: Field): string {
+function formatObjectName(object: Field): string {
   return `${object.get('kind').text()} ${quote(object.get('metadata').get('name').text())}`;
 }
 
@@ -125,7 +125,7 @@ const droppedL2Fields = {
 
 function readL2Advertisement(object: Field): Advertisement {
   const spec = object.get('spec');
-  const losses = Object.entries(droppedL2Fields).flatMap(([key, advice]): Note[] =>
+  const droppedFieldNotes = Object.entries(droppedL2Fields).flatMap(([key, advice]): Note[] =>
     spec.get(key).isSet ? [droppedNote(spec.get(key).at, `${key}. ${advice}`)] : [],
   );
   const known = [
@@ -151,7 +151,7 @@ function readL2Advertisement(object: Field): Advertisement {
       .items()
       .map((item) => ({ name: item.text(), at: spec.get('interfaces').at })),
     routes: [],
-    notes: [...losses, ...spec.noteUnknown(known)],
+    notes: [...droppedFieldNotes, ...spec.noteUnknown(known)],
   };
 }
 

@@ -38,7 +38,7 @@ export function readOldConfigMap(object: Field, text: string, into: MetalLbConfi
 export function readOldConfiguration(document: Field, into: MetalLbConfiguration): void {
   for (const pool of document.get('address-pools').items())
     readOldPool({ name: pool.get('name'), spec: pool, object: pool }, spellings.configMap, into);
-  // Peers have no names here.
+  // Peers have no names in this format.
   for (const spec of document.get('peers').items())
     into.peers.push({ name: `peer${into.peers.length + 1}`, at: spec.at, spec });
   for (const spec of document.get('bfd-profiles').items())

@@ -41,8 +41,8 @@ export function selectsAll(selector: LabelSelector): boolean {
 }
 
 /**
- * Returns one selector that matches whatever any of these matches, or undefined if there is none. It exists if they
- * differ only in the values of one label, as a list of host names does.
+ * Returns one selector that matches whatever any of these matches, or undefined if that cannot be written as one
+ * selector. It can if they differ only in the values of one label, as a list of host names does.
  */
 export function uniteSelectors(selectors: readonly LabelSelector[]): LabelSelector | undefined {
   if (selectors.some(selectsAll)) return {};

@@ -4,16 +4,16 @@ import { groupResources } from '#manifests';
 import { computeDesiredState, type DesiredState, type DirectorFacts } from '#plan';
 import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
 import { changedNote } from '../notes.ts';
-import { keepValidObjects, leaveOutObjects, nameOf, withoutUndefined } from '../valid-objects.ts';
+import { keepValidObjects, leaveOutObjects, formatManifestName, withoutUndefined } from '../valid-objects.ts';
 import { noteLocalServers } from './local-servers.ts';
-import { fitService } from './fit-service.ts';
+import { makeServiceImportable } from './importable-service.ts';
 import { mergeServices } from './merge-services.ts';
 import { createNamer } from './names.ts';
 import { makePoolObjects } from './pool-objects.ts';
 import { adaptToHost, findServedLocation } from './running-host.ts';
 import { makeServiceObjects } from './service-objects.ts';
 import type { LvsTable } from './table.ts';
-import type { FittedChecks } from './fit-check.ts';
+import type { CheckCache } from './adapt-check.ts';
 
 /**
  * Returns the objects that give the same IPVS table, and that `validate` accepts together.
@@ -25,12 +25,14 @@ export function convertTable(sourceTable: LvsTable, input: ImportInput): ImportR
     table.services.flatMap((service) => service.addresses.map((ip) => ({ ip, service }))),
     ({ ip }) => ip,
   );
-  const directors = table.director?.configuration.failover?.directors ?? [table.loneDirector ?? []].flat();
-  const checks: FittedChecks = new Map();
-  const fitted = table.services.map((service) =>
-    noteLocalServers(fitService(service, vips, input.target, checks), directors),
+  const directors = table.director?.configuration.failover?.directors ?? [table.singleDirector ?? []].flat();
+  const checkCache: CheckCache = new Map();
+  // Each service is adapted to what a VirtualService can express. One that has no address left is not imported, and
+  // only its notes for the user stay.
+  const importableServices = table.services.map((service) =>
+    noteLocalServers(makeServiceImportable(service, vips, input.target, checkCache), directors),
   );
-  const services = mergeServices(fitted.filter(({ addresses }) => addresses.length > 0));
+  const services = mergeServices(importableServices.filter(({ addresses }) => addresses.length > 0));
   const naming = {
     // kubectl would use the namespace of its context, which the pool may not allow.
     namespace: input.target === 'files' && input.namespace === 'default' ? undefined : input.namespace,
@@ -44,7 +46,7 @@ export function convertTable(sourceTable: LvsTable, input: ImportInput): ImportR
   ];
   const notes = [
     ...table.notes,
-    ...fitted.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
+    ...importableServices.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
   ];
   const result = noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
   return { ...result, isServedHere: findServedLocation(sourceTable, input) !== undefined };
@@ -76,8 +78,8 @@ function listProblems(
 }
 
 /**
- * Adds a note for each floating address that the directors would not hold. A director only warns of that, but the
- * clients of the address lose it.
+ * Adds a note for each floating address (one that moves with failover but has no service) that the directors would not
+ * hold. A director only warns of that, but the clients of the address lose it.
  */
 function noteUnheldAddresses(
   { objects, notes }: ImportResult,
@@ -101,10 +103,10 @@ function keepServedObjects(result: ImportResult): ImportResult {
   const errors = new Map(
     listProblems(result.objects)
       .filter(({ severity }) => severity === 'error')
-      .map(({ object, message }) => [nameOf({ kind: object.kind, metadata: object }), message]),
+      .map(({ object, message }) => [formatManifestName({ kind: object.kind, metadata: object }), message]),
   );
   if (errors.size === 0) return result;
-  const rest = leaveOutObjects(result, ({ manifest }) => errors.get(nameOf(manifest)));
-  // The RealServers of a VirtualService that was left out are rejected in the next round.
+  const rest = leaveOutObjects(result, ({ manifest }) => errors.get(formatManifestName(manifest)));
+  // The RealServers of a VirtualService that was left out are rejected in the next call.
   return rest.objects.length < result.objects.length ? keepServedObjects(rest) : rest;
 }

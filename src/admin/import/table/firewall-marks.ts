@@ -39,7 +39,10 @@ interface MarkRule {
 }
 
 export interface FirewallMarks {
-  /** @returns the packets that get the mark, or undefined, with a note, if that is not known */
+  /**
+   * Returns the addresses and ports whose packets get the mark in iptables. If they are not known, it returns undefined
+   * and adds a note for the user.
+   */
   find(mark: number, family: IpFamily, at: SourceLocation, notes: Note[]): Traffic | undefined;
 }
 
@@ -56,7 +59,7 @@ export function readFirewallMarks(input: ImportInput): FirewallMarks {
       const parts = (byMark?.get(mark) ?? [])
         .flatMap((rule) => readTraffic(rule, notes) ?? [])
         .filter(({ addresses }) => addresses.every((ip) => ipFamily(ip) === family));
-      if (parts.length > 0) return joinTraffic(parts, mark, at, notes);
+      if (parts.length > 0) return mergeMarkRules(parts, mark, at, notes);
       const why =
         byMark === undefined
           ? 'its addresses and ports are in iptables. Pass the output of iptables-save with --iptables'
@@ -166,7 +169,11 @@ function listAddresses(word: string, at: SourceLocation): readonly IpAddress[] |
   );
 }
 
-function joinTraffic(parts: readonly Traffic[], mark: number, at: SourceLocation, notes: Note[]): Traffic {
+/**
+ * Merges the addresses and ports of all rules that set one mark. A VirtualService serves each of its ports on each of
+ * its addresses, so a note says if that covers more than the rules do.
+ */
+function mergeMarkRules(parts: readonly Traffic[], mark: number, at: SourceLocation, notes: Note[]): Traffic {
   const addresses = [...new Set(parts.flatMap((part) => part.addresses))];
   const ports = joinPorts(parts.flatMap((part) => part.ports));
   const portsOf = (ip: IpAddress): string =>

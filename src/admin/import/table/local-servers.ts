@@ -1,18 +1,21 @@
 import { controlPorts } from '#api';
 import type { IpAddress } from '#base';
 import { infoNote } from '../notes.ts';
-import type { FittedService } from './fit-service.ts';
+import type { ImportableService } from './importable-service.ts';
 import type { TablePort } from './table.ts';
 
 type Range = Omit<TablePort, 'protocol'>;
 
-/** Adds a note about DR and TUN servers that are directors. */
-export function noteLocalServers(service: FittedService, directors: readonly IpAddress[]): FittedService {
-  const direct = service.servers.flatMap(({ address, forwarding }) =>
+/** Adds a note for the user if two or more DR or TUN servers of a service are themselves directors. */
+export function noteLocalServers(
+  service: ImportableService,
+  directors: readonly IpAddress[],
+): ImportableService {
+  const directorServers = service.servers.flatMap(({ address, forwarding }) =>
     directors.includes(address) && forwarding.method !== 'NAT' ? address : [],
   );
-  if (direct.length < 2) return service;
-  const message = `The real servers ${direct.join(', ')} are directors. Keep the VIP on lo of each at all times. The master then balances, and the backups serve what it sends them.`;
+  if (directorServers.length < 2) return service;
+  const message = `The real servers ${directorServers.join(', ')} are directors. Keep the VIP on lo of each at all times. The master then balances, and the backups serve what it sends them.`;
   return { ...service, notes: [...service.notes, infoNote(service.at, message)] };
 }
 
@@ -21,7 +24,7 @@ export function noteLocalServers(service: FittedService, directors: readonly IpA
  * use. A pool must allow these for a server on a director, and any server may be a director, under any of its
  * addresses.
  */
-export function listControlPorts(services: readonly FittedService[]): readonly number[] {
+export function listControlPorts(services: readonly ImportableService[]): readonly number[] {
   const ranges = services.flatMap(({ servers, sorryServer, ports }) => [
     ...[...servers, ...(sorryServer === undefined ? [] : [sorryServer])].flatMap(
       ({ port }): readonly Range[] => (port === undefined ? ports : [{ port }]),

@@ -1,6 +1,6 @@
 import { maxAddresses } from '#api';
 import { splitIntoChunks, ipFamily } from '#base';
-import type { FittedService } from './fit-service.ts';
+import type { ImportableService } from './importable-service.ts';
 
 /** The API server validates longer lists of ports only in part. */
 const maxMergedPorts = 64;
@@ -9,7 +9,7 @@ const maxMergedPorts = 64;
  * Joins the services that differ only in their addresses, then those that differ only in their ports, and divides those
  * with too many addresses. The IPVS table stays the same.
  */
-export function mergeServices(services: readonly FittedService[]): readonly FittedService[] {
+export function mergeServices(services: readonly ImportableService[]): readonly ImportableService[] {
   return merge(merge(services, 'addresses'), 'ports').flatMap((service) =>
     splitIntoChunks(service.addresses, maxAddresses).flatMap((addresses) =>
       (service.isGrouped === true ? [service.ports] : splitIntoChunks(service.ports, maxMergedPorts)).map(
@@ -23,7 +23,10 @@ export function mergeServices(services: readonly FittedService[]): readonly Fitt
   );
 }
 
-function merge(services: readonly FittedService[], field: 'addresses' | 'ports'): readonly FittedService[] {
+function merge(
+  services: readonly ImportableService[],
+  field: 'addresses' | 'ports',
+): readonly ImportableService[] {
   const groups = Map.groupBy(services, (service) =>
     service.isGrouped === true
       ? service

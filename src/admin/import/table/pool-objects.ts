@@ -11,7 +11,7 @@ import {
 } from '#base';
 import type { ImportInput, ImportedObject } from '../importer.ts';
 import { changedNote, infoNote, type Note } from '../notes.ts';
-import { describeService, type FittedService } from './fit-service.ts';
+import { formatServiceAddresses, type ImportableService } from './importable-service.ts';
 import { listControlPorts } from './local-servers.ts';
 import { createNamer, toLabel } from './names.ts';
 import type { LvsTable } from './table.ts';
@@ -26,39 +26,40 @@ const maxListedServers = 16;
  * program puts on the host get separate pools.
  */
 export function makePoolObjects(
-  services: readonly FittedService[],
+  services: readonly ImportableService[],
   table: LvsTable,
   { target, namespace }: Pick<ImportInput, 'target' | 'namespace'>,
 ): readonly ImportedObject[] {
-  const vrrpVips = new Set(table.ownAddresses);
+  const vrrpVips = new Set(table.directorVips);
+  // The VIPs of services that become a firewall mark (`portGrouping: Together`). Directors must bind these themselves.
   const groupedVips = new Set(
     services.flatMap(({ isGrouped, addresses }) => (isGrouped === true ? addresses : [])),
   );
   const isBoundByDirector = (ip: IpAddress): boolean => vrrpVips.has(ip) || groupedVips.has(ip);
   const nameUniquely = createNamer();
   return [true, false].flatMap((isBound) => {
-    const members = services.filter(({ addresses }) =>
+    const poolServices = services.filter(({ addresses }) =>
       addresses.some((ip) => isBoundByDirector(ip) === isBound),
     );
     const floating = splitIntoChunks(isBound ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
-    const at = members[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
+    const at = poolServices[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
     if (at === undefined) return [];
     const vips = sorted(
-      members.flatMap(({ addresses }) => addresses.filter((ip) => isBoundByDirector(ip) === isBound)),
+      poolServices.flatMap(({ addresses }) => addresses.filter((ip) => isBoundByDirector(ip) === isBound)),
     );
     const ranges = splitIntoChunks(joinRanges(vips), maxEntries);
-    const networks = splitIntoChunks(listServerNetworks(members), maxEntries);
+    const networks = splitIntoChunks(listServerNetworks(poolServices), maxEntries);
     const hasFailover = table.director?.configuration.failover !== undefined;
     // The source's VRRP also announces VIPs outside the host's subnets. `announce.l2` keeps it that way.
-    const isByL2 = (target === 'cluster' && hasFailover) || table.loneDirector !== undefined;
-    const announce = isBound ? (isByL2 ? { l2: {} } : undefined) : { none: {} };
+    const announcesByL2 = (target === 'cluster' && hasFailover) || table.singleDirector !== undefined;
+    const announce = isBound ? (announcesByL2 ? { l2: {} } : undefined) : { none: {} };
     const notes = isBound
       ? [
           ...(vips.length > 0 ? [infoNote(at, otherPortsMessage)] : []),
-          ...noteTakenAddresses(members, vrrpVips),
+          ...noteGroupedVipTakeover(poolServices, vrrpVips),
         ]
       : [infoNote(at, unboundVipsMessage)];
-    const controlPorts = listControlPorts(members);
+    const controlPorts = listControlPorts(poolServices);
     const controlPortNotes =
       controlPorts.length === 0 ? [] : [infoNote(at, describeControlPorts(controlPorts, target))];
     return Array.from({ length: Math.max(ranges.length, networks.length, floating.length) }, (_, index) => ({
@@ -72,7 +73,7 @@ export function makePoolObjects(
           addresses: ranges[index],
           floatingAddresses: floating[index],
           otherPorts: isBound && ranges[index] !== undefined ? 'Host' : undefined,
-          namespaces: members.length > 0 ? [namespace] : undefined,
+          namespaces: poolServices.length > 0 ? [namespace] : undefined,
           announce,
           realServerCIDRs: networks[index],
           allowedControlPorts: target === 'files' && controlPorts.length > 0 ? controlPorts : undefined,
@@ -97,14 +98,15 @@ function describeControlPorts(ports: readonly number[], target: ImportInput['tar
     : `If a real server is a node, add allowedControlPorts: [${ports.join(', ')}] to this pool.`;
 }
 
-function noteTakenAddresses(
-  services: readonly FittedService[],
+/** Returns a note for each service by firewall mark whose VIPs another program puts on the host today. */
+function noteGroupedVipTakeover(
+  services: readonly ImportableService[],
   vrrpVips: ReadonlySet<IpAddress>,
 ): readonly Note[] {
   return services.flatMap(({ at, addresses, isGrouped }) => {
-    const taken = addresses.filter((ip) => !vrrpVips.has(ip));
-    if (isGrouped !== true || taken.length === 0) return [];
-    const name = describeService({ addresses: taken });
+    const foreignVips = addresses.filter((ip) => !vrrpVips.has(ip));
+    if (isGrouped !== true || foreignVips.length === 0) return [];
+    const name = formatServiceAddresses({ addresses: foreignVips });
     return [
       changedNote(
         at,
@@ -130,7 +132,7 @@ function joinRanges(ips: readonly IpAddress[]): readonly string[] {
   );
 }
 
-function listServerNetworks(services: readonly FittedService[]): readonly string[] {
+function listServerNetworks(services: readonly ImportableService[]): readonly string[] {
   const ips = sorted(
     services.flatMap(({ servers, sorryServer }) =>
       [...servers, ...(sorryServer === undefined ? [] : [sorryServer])].map(({ address }) => address),

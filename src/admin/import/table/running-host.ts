@@ -6,7 +6,7 @@ import type { ImportInput, SourceFile } from '../importer.ts';
 import { changedNote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import type { LvsTable, TableService } from './table.ts';
 
-type Host = Pick<ImportInput, 'files' | 'flags' | 'savePacketRules'>;
+type Host = Pick<ImportInput, 'files' | 'flags' | 'readIptablesSave'>;
 
 function readText({ files }: Pick<Host, 'files'>, path: string): string {
   const file = files.read(path);
@@ -19,10 +19,10 @@ export function hasMarkService(host: Pick<Host, 'files'>, mark: number): boolean
 }
 
 /** Returns the file of `--iptables`, or else the rules of this host. @throws LvsError LVS_IMPORT_INVALID */
-export function readPacketRules({ flags, files, savePacketRules }: Host): SourceFile | undefined {
+export function readPacketRules({ flags, files, readIptablesSave }: Host): SourceFile | undefined {
   const name = flags['iptables'];
   if (name === undefined) {
-    const text = savePacketRules?.();
+    const text = readIptablesSave?.();
     return text === undefined ? undefined : { name: '<iptables-save>', text };
   }
   const file = files.read(name);
@@ -32,11 +32,11 @@ export function readPacketRules({ flags, files, savePacketRules }: Host): Source
 
 /** Returns the source location of a service or floating address that this host serves now, if there is any. */
 export function findServedLocation(table: LvsTable, host: Host): SourceLocation | undefined {
-  const kernel = readText(host, '/proc/net/ip_vs');
-  const local = readText(host, '/proc/net/fib_trie');
+  const ipvsTable = readText(host, '/proc/net/ip_vs');
+  const fibTrie = readText(host, '/proc/net/fib_trie');
   return (
-    table.services.find((service) => isInKernel(service, kernel))?.at ??
-    (table.floatingAddresses?.some((ip) => local.includes(`-- ${ip}\n`)) ? table.director?.at : undefined)
+    table.services.find((service) => isInKernel(service, ipvsTable))?.at ??
+    (table.floatingAddresses?.some((ip) => fibTrie.includes(`-- ${ip}\n`)) ? table.director?.at : undefined)
   );
 }
 
@@ -61,22 +61,25 @@ export function adaptToHost(table: LvsTable, host: Host): LvsTable {
   const expiresConnections = isOn('expire_nodest_conn');
   const services = table.services.map((service) => {
     if (!expiresConnections || service.deletesFailedServers !== true) return service;
-    const others = service.notes.filter(({ message }) => message !== failedServersMessage);
+    const otherNotes = service.notes.filter(({ message }) => message !== failedServersMessage);
     const note = infoNote(service.at, 'onFailure is Remove, because this host has expire_nodest_conn=1.');
-    return { ...service, onFailure: 'Remove' as const, notes: [...others, note] };
+    return { ...service, onFailure: 'Remove' as const, notes: [...otherNotes, note] };
   });
   return { ...table, services, notes };
 }
 
 /**
- * The imported programs delete a failed server or give it weight 0. By default the kernel keeps its connections either
- * way.
+ * The note about failed servers. keepalived and ldirectord delete a failed server or give it weight 0, and by default
+ * the kernel keeps its connections either way.
  */
 export const failedServersMessage =
   'A failed server has weight 0 until its connections have drained, and then leaves the table. If the host has ' +
   'expire_nodest_conn=1 to cut them at once, set onFailure: Remove.';
 
-/** By default, the kernel goes on sending persistent clients to a server with weight 0 (ip_vs_check_template). */
+/**
+ * Returns a note if a director would move the persistent clients of a failed server, whereas today they stay. By
+ * default, the kernel goes on sending them to a server with weight 0 (ip_vs_check_template).
+ */
 function noteMovedClients({ at, persistence, deletesFailedServers, servers }: TableService): readonly Note[] {
   if (persistence === undefined || deletesFailedServers === true || !servers.some(({ check }) => check))
     return [];
@@ -89,13 +92,13 @@ function toHex(value: number, digits: number): string {
   return value.toString(16).toUpperCase().padStart(digits, '0');
 }
 
-function isInKernel({ addresses, ports, isGrouped }: TableService, kernel: string): boolean {
-  if (isGrouped === true) return kernel.includes('\nFWM  ');
+function isInKernel({ addresses, ports, isGrouped }: TableService, ipvsTable: string): boolean {
+  if (isGrouped === true) return ipvsTable.includes('\nFWM  ');
   const [ip, port] = [addresses[0], ports[0]];
-  if (ip === undefined || port === undefined || kernel === '') return false;
+  if (ip === undefined || port === undefined || ipvsTable === '') return false;
   const hex = Buffer.from(ipToBytes(ip)).toString('hex');
   const address = ipFamily(ip) === 'IPv4' ? hex.toUpperCase() : `[${hex.match(/.{4}/g)?.join(':')}]`;
-  return kernel.includes(`\n${port.protocol}  ${address}:${toHex(port.port, 4)} `);
+  return ipvsTable.includes(`\n${port.protocol}  ${address}:${toHex(port.port, 4)} `);
 }
 
 /**
@@ -131,7 +134,7 @@ function listPorts(services: readonly TableService[], ip: IpAddress): TableServi
 
 /** Names the TCP ports on which programs of the host are reached through the VIPs. */
 function noteListeners(at: SourceLocation, table: LvsTable, host: Host): readonly Note[] {
-  const vips = [...(table.ownAddresses ?? []), ...(table.floatingAddresses ?? [])];
+  const vips = [...(table.directorVips ?? []), ...(table.floatingAddresses ?? [])];
   // The kernel prints each 32-bit word of an address in the byte order of the host.
   const hexVips = new Set(
     vips.map((ip) => Buffer.from(ipToBytes(ip)).swap32().toString('hex').toUpperCase()),

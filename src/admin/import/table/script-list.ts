@@ -18,7 +18,7 @@ export type ScriptDeclaration =
 
 const secretWord =
   /passw|secret|token|api.?key|(?:^|[-_])(?:pass|pwd?|auth)(?:=|$)|^[^/\s]*:[^/\s]*@|:\/\/[^/]*@/i;
-/** `-p` is as often a port or a path as a password. */
+/** Options that seem to give a password. `-p` counts only if its value looks neither like a port nor like a path. */
 const secretOption = /(?:^| )(?:-[pP] ?(?!\d{1,5}(?: |$)|[ /])\S|-u \S+:|\S*redis-cli .*-a )/;
 
 /** Collects the scripts, hooks and tracked scripts of an import. Equal commands share one script. */
@@ -28,6 +28,7 @@ export class ScriptList {
   readonly #target: ImportInput['target'];
   readonly #scripts = new Map<string, Script>();
   readonly #uniqueName = createNamer();
+  /** The place of the first script, where the note about the systemd drop-in goes. */
   #at: SourceLocation | undefined;
 
   constructor(target: ImportInput['target']) {

@@ -1,7 +1,7 @@
 import { apiVersion } from '#api';
 import { splitIntoChunks } from '#base';
 import type { ImportedObject } from '../importer.ts';
-import type { FittedServer, FittedService } from './fit-service.ts';
+import type { ImportableServer, ImportableService } from './importable-service.ts';
 import { settingsKey } from './merge-services.ts';
 import { namePort, nameService } from './names.ts';
 import type { TableForwarding } from './table.ts';
@@ -9,14 +9,18 @@ import type { TableForwarding } from './table.ts';
 const maxServerAddresses = 1024;
 
 export interface Naming {
-  /** Undefined for the default namespace of files. */
+  /** Undefined if the manifests are files and use the default namespace. */
   readonly namespace: string | undefined;
+  /** Each of these returns the wanted name, with a number appended if it is already in use. */
   readonly nameVirtualService: (wanted: string) => string;
   readonly nameRealServer: (wanted: string) => string;
 }
 
-/** Returns a VirtualService with the settings that most of its servers have, and a RealServer for each kind of server. */
-export function makeServiceObjects(service: FittedService, naming: Naming): readonly ImportedObject[] {
+/**
+ * Returns a VirtualService with the settings that most of its servers have, and a RealServer for each group of servers
+ * with equal settings.
+ */
+export function makeServiceObjects(service: ImportableService, naming: Naming): readonly ImportedObject[] {
   const { namespace } = naming;
   const name = naming.nameVirtualService(nameService(service));
   const { servers, sorryServer, persistence } = service;
@@ -34,8 +38,8 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
     portGrouping: service.isGrouped === true ? 'Together' : undefined,
     scheduler: service.scheduler,
     schedulerFlags: omitIfEqual(service.schedulerFlags, []),
-    // The source gives each server exactly its share. A slow start of 0 turns off the damper, which would lower weights
-    // under wrr.
+    // The source gives each server exactly its share. A slow start of 0 turns off the damper, which would lower the
+    // weight of a server under wrr while connections pile up on it.
     slowStart: service.scheduler === 'wrr' ? { durationSeconds: 0 } : undefined,
     forwarding: { ...forwarding, sourceNAT: service.sourceNat },
     persistence: persistence && {
@@ -60,8 +64,8 @@ export function makeServiceObjects(service: FittedService, naming: Naming): read
     ...Map.groupBy(servers, (server) => settingsKey({ ...server, address: undefined })).values(),
   ].flatMap((group) => splitIntoChunks(group, maxServerAddresses));
   const makeRealServer = (
-    first: FittedServer,
-    group: readonly FittedServer[],
+    first: ImportableServer,
+    group: readonly ImportableServer[],
     wanted: string,
   ): ImportedObject => ({
     at: first.at,

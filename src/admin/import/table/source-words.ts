@@ -1,4 +1,4 @@
-/** The values that ipvsadm and the programs around it write in the same way. */
+/** Parses the values that ipvsadm, ldirectord and iptables-save write in the same way. */
 import { schedulerTraits, type Persistence, type SchedulerFlag, type SchedulerName } from '#api';
 import { ipFamily, ipToBigInt, tryParseIpAddress, type IpAddress, type IpFamily } from '#base';
 import type { SourceFiles, DeepPartial } from '../importer.ts';
@@ -18,7 +18,7 @@ export function readNumber(
   throw sourceError(at, `${label} must be a whole number from ${min} to ${max}, not ${quote(word)}`);
 }
 
-/** Far above any real line, and far below what overflows the stack of a regular expression. */
+/** This limit is far above any real line, and far below what overflows the stack of a regular expression. */
 const maxLineLength = 65_536;
 
 /** @throws LvsError LVS_IMPORT_INVALID */
@@ -106,10 +106,14 @@ export class NameResolver {
     return readNumber(port.replace(/\/.*/, ''), 'a port', at, 0, 65535);
   }
 
-  /** @returns undefined, with a note, for a name that is not in /etc/hosts @throws LvsError LVS_IMPORT_INVALID */
+  /**
+   * Parses an address, or looks a name up in /etc/hosts.
+   * @returns undefined, with a note for the user, for a name that is not in that file
+   * @throws LvsError LVS_IMPORT_INVALID
+   */
   address(word: string, family: IpFamily, at: SourceLocation, notes: Note[]): IpAddress | undefined {
-    const written = tryParseIpAddress(word);
-    if (written !== undefined) return written;
+    const literalIp = tryParseIpAddress(word);
+    if (literalIp !== undefined) return literalIp;
     if (!/^[\w.-]+$/.test(word) || /^[\d.]+$/.test(word))
       throw sourceError(at, `${quote(word)} is neither an IP address nor a host name`);
     const ip = this.#lookUp('/etc/hosts', 0, word)

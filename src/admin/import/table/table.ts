@@ -21,12 +21,13 @@ export interface LvsTable {
    * The VIPs that the directors take over, by VRRP if the configuration has `failover`. Another program keeps all other
    * VIPs on the host.
    */
-  readonly ownAddresses?: readonly IpAddress[] | undefined;
+  readonly directorVips?: readonly IpAddress[] | undefined;
   /** The addresses that fail over without a service. */
   readonly floatingAddresses?: readonly IpAddress[] | undefined;
-  /** The address of a host whose VRRP has no partner, and so does not become failover. */
-  readonly loneDirector?: IpAddress | undefined;
+  /** The address of the host, if it is the only director. Its VRRP instances then do not become failover. */
+  readonly singleDirector?: IpAddress | undefined;
   readonly director?: TableDirector | undefined;
+  /** Messages for the user about differences between the source and the manifests. */
   readonly notes: readonly Note[];
 }
 
@@ -39,7 +40,10 @@ export interface TableDirector {
 /** A service of the source. It serves every port on every address, with the same real servers. */
 export interface TableService {
   readonly at: SourceLocation;
-  /** Any text that the source names it by. @default made of port and address */
+  /**
+   * The name that the source gives the service, which may be any text. By default, a name is made of the port and the
+   * address.
+   */
   readonly name?: string | undefined;
   readonly addresses: readonly IpAddress[];
   readonly ports: readonly TablePort[];
@@ -68,10 +72,11 @@ export interface TablePort {
   readonly protocol: 'TCP' | 'UDP' | 'SCTP';
   /** 0 stands for all ports. */
   readonly port: number;
-  /** Only in a grouped service. */
+  /** Set only if the service has `isGrouped`. */
   readonly endPort?: number | undefined;
 }
 
+/** A real server or sorry server, without weight and check. */
 export interface TableDestination {
   readonly at: SourceLocation;
   readonly address: IpAddress;

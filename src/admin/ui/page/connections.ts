@@ -12,7 +12,7 @@ const timeoutMs = 30_000;
 
 export function ClientConnections({ client }: { readonly client: string }): ComponentChildren {
   const [result, setResult] = useState<ConnectionList | string>('');
-  const [round, setRound] = useState(0);
+  const [searchCount, setSearchCount] = useState(0);
   useEffect(() => {
     const abort = new AbortController();
     const search = async (): Promise<void> => {
@@ -29,10 +29,10 @@ export function ClientConnections({ client }: { readonly client: string }): Comp
       clearTimeout(timer);
       abort.abort();
     };
-  }, [client, round]);
+  }, [client, searchCount]);
   const searchAgainButton = h(
     'button',
-    { class: 'button', onClick: () => setRound(round + 1) },
+    { class: 'button', onClick: () => setSearchCount(searchCount + 1) },
     'Search again',
   );
   return section(
@@ -42,6 +42,7 @@ export function ClientConnections({ client }: { readonly client: string }): Comp
   );
 }
 
+/** `gaps` say why the result is incomplete, for example because a director did not respond. */
 function connectionTable({ connections, gaps }: ConnectionList): ComponentChildren {
   return [
     connections.length === 0

@@ -1,11 +1,14 @@
-/** Directors, address pools and events. */
+/**
+ * The screen with directors, BGP sessions, address pools and events. Each column of a table is a tuple of its title,
+ * its CSS class, and a function that renders a cell.
+ */
 import type { ComponentChildren } from 'preact';
 import type { ExplainedState } from '#overview';
 import type { View } from '../view.ts';
 import { badge, el, tableSection, type Column } from './elements.ts';
-import { formatAge, formatFigure, formatName, formatSome, joinParts } from './format.ts';
+import { formatAge, formatFigure, formatName, formatShortList, joinParts } from './format.ts';
 import { problemsOnTop } from './problems.ts';
-import type { Route } from './route.ts';
+import type { PageRoute } from './route.ts';
 import { sparkline } from './sparklines.ts';
 
 export const stateColumn: Column<ExplainedState> = [
@@ -14,7 +17,7 @@ export const stateColumn: Column<ExplainedState> = [
   ({ state, reason, message }) => [badge(state), state !== 'Ready' && el('small', message || reason)],
 ];
 
-export function directorsScreen(view: View, route: Route): ComponentChildren {
+export function directorsScreen(view: View, route: PageRoute): ComponentChildren {
   return [
     problemsOnTop(view, route),
     view.directors.length === 0 && el('div.card.empty', 'No director is listed.'),
@@ -34,13 +37,15 @@ export function directorsScreen(view: View, route: Route): ComponentChildren {
       [
         'Role',
         '',
+        // `rankReason` says why the director has its VRRP priority.
         ({ role, rankReason, isInMaintenance }) =>
           joinParts(role, isInMaintenance ? 'in maintenance' : rankReason) || '–',
       ],
       [
         'VIPs held',
         'wide',
-        ({ addresses }) => el('code', addresses === undefined ? '–' : formatSome(addresses, 3) || 'none'),
+        ({ addresses }) =>
+          el('code', addresses === undefined ? '–' : formatShortList(addresses, 3) || 'none'),
       ],
       ['Services', 'number', ({ counts }) => formatFigure(counts?.virtualServices)],
       ['Active', 'number', ({ traffic }) => formatFigure(traffic?.activeConnections)],
@@ -51,7 +56,7 @@ export function directorsScreen(view: View, route: Route): ComponentChildren {
     tableSection('Address pools', view.pools, [
       ['Pool', 'name', ({ name, isDefault }) => [name, isDefault && el('small', 'default')]],
       stateColumn,
-      ['Ranges', 'wide', ({ ranges }) => el('code', formatSome(ranges, 6))],
+      ['Ranges', 'wide', ({ ranges }) => el('code', formatShortList(ranges, 6))],
       ['Allocated', 'number', ({ allocated }) => formatFigure(allocated)],
       [
         'Size',

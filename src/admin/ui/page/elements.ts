@@ -3,14 +3,18 @@ import { h, type ComponentChildren, type VNode } from 'preact';
 import type { State } from '#overview';
 import type { Paged, ServerView } from '../view.ts';
 import { formatFigure } from './format.ts';
-import { linkTo, type Route } from './route.ts';
+import { linkTo, type PageRoute } from './route.ts';
 
-/** An element without attributes. @param selector such as `td.number.muted` */
+/**
+ * Creates an element that has no attributes besides its classes.
+ * @param selector the tag and the CSS classes, such as `td.number.muted`
+ */
 export function el(selector: string, ...children: ComponentChildren[]): VNode {
   const [tag = 'div', ...classes] = selector.split('.');
   return h(tag, classes.length > 0 ? { class: classes.join(' ') } : null, ...children);
 }
 
+/** The SVG path of each icon, by its name. */
 const iconPaths = {
   check: 'M8 1.5a6.5 6.5 0 1 0 0 13 6.5 6.5 0 0 0 0-13M5.2 8.2l2 2 3.6-4',
   warning: 'M8 2 1.5 13.5h13zM8 6.5v3M8 11.5v.1',
@@ -55,6 +59,7 @@ function appearanceOf(state: AnyState): (typeof appearances)[AnyState] {
   return Object.hasOwn(appearances, state) ? appearances[state] : [state, 'question', 'idle'];
 }
 
+/** Returns the CSS class that gives a state its colour. */
 export function toneOf(state: AnyState): string {
   return appearanceOf(state)[2];
 }
@@ -94,7 +99,7 @@ export function tableSection<Row>(
   return rows !== undefined && rows.length > 0 && section(title, el('div.card', table(rows, columns)));
 }
 
-export function pager({ items, total, page, pageSize }: Paged<unknown>, route: Route): ComponentChildren {
+export function pager({ items, total, page, pageSize }: Paged<unknown>, route: PageRoute): ComponentChildren {
   if (total <= pageSize) return null;
   const first = (page - 1) * pageSize;
   const link = (text: string, to: number, exists: boolean): ComponentChildren =>

@@ -3,24 +3,26 @@ import type { ObjectRef } from '#api';
 
 type Figure = number | null | undefined;
 
-const unknown = '–';
-const exact = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
-const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
-const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
+const unknownFigure = '–';
+const exactFormat = new Intl.NumberFormat('en', { maximumFractionDigits: 1 });
+const compactFormat = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
+const clockFormat = new Intl.DateTimeFormat(undefined, { timeStyle: 'medium', hourCycle: 'h23' });
 
 export function formatFigure(value: Figure): string {
-  return typeof value === 'number' ? (value < 100_000 ? exact : compact).format(value) : unknown;
+  return typeof value === 'number'
+    ? (value < 100_000 ? exactFormat : compactFormat).format(value)
+    : unknownFigure;
 }
 
 export function formatBitRate(bytesPerSecond: Figure): string {
-  if (typeof bytesPerSecond !== 'number') return unknown;
+  if (typeof bytesPerSecond !== 'number') return unknownFigure;
   const bits = Number((bytesPerSecond * 8).toPrecision(3));
   const power = Math.min(4, Math.max(0, Math.floor(Math.log10(bits) / 3)));
-  return `${exact.format(bits / 1000 ** power)} ${['', 'k', 'M', 'G', 'T'][power]}bit/s`;
+  return `${exactFormat.format(bits / 1000 ** power)} ${['', 'k', 'M', 'G', 'T'][power]}bit/s`;
 }
 
 export function formatCount(count: number, noun: string): string {
-  return `${exact.format(count)} ${noun}${count === 1 ? '' : 's'}`;
+  return `${exactFormat.format(count)} ${noun}${count === 1 ? '' : 's'}`;
 }
 
 export function formatDuration(ms: number): string {
@@ -30,17 +32,17 @@ export function formatDuration(ms: number): string {
   return seconds < 172_800 ? `${Math.round(seconds / 3600)} h` : `${Math.round(seconds / 86_400)} days`;
 }
 
-/** The default status of a new object has the year 1970. */
+/** Whether a time is real. The default status of a new object has the year 1970 as a placeholder. */
 export function isKnownTime(time: string | undefined): time is string {
   return Date.parse(time ?? '') > 0;
 }
 
 export function formatAge(time: string, nowMs: number): string {
-  return isKnownTime(time) ? formatDuration(nowMs - Date.parse(time)) : unknown;
+  return isKnownTime(time) ? formatDuration(nowMs - Date.parse(time)) : unknownFigure;
 }
 
 export function formatClock(ms: number): string {
-  return clock.format(ms);
+  return clockFormat.format(ms);
 }
 
 export function formatName({ namespace, name }: ObjectRef): string {
@@ -53,7 +55,7 @@ export function joinParts(...parts: readonly (string | false | undefined)[]): st
 }
 
 /** The first few of a list that may be long. */
-export function formatSome(items: readonly string[], max: number): string {
+export function formatShortList(items: readonly string[], max: number): string {
   const rest = items.length - max;
-  return items.slice(0, max).join(', ') + (rest > 0 ? ` and ${exact.format(rest)} more` : '');
+  return items.slice(0, max).join(', ') + (rest > 0 ? ` and ${exactFormat.format(rest)} more` : '');
 }

@@ -8,11 +8,12 @@ import { formatClock, formatCount, formatFigure, joinParts } from './format.ts';
 import { handleKey, shortcuts } from './keyboard.ts';
 import { usePolledView } from './poll.ts';
 import { problemsScreen } from './problems.ts';
-import { linkTo, parseRoute, type Route } from './route.ts';
+import { linkTo, parseRoute, type PageRoute } from './route.ts';
 import { serviceScreen } from './service-screen.ts';
 import { servicesScreen } from './services-screen.ts';
 import { useTheme } from './theme.ts';
 
+/** The limit of notices about data that could not be read (`gaps`). */
 const maxGaps = 3;
 
 function App(): ComponentChildren {
@@ -74,7 +75,7 @@ function App(): ComponentChildren {
       ),
     ),
     h('div', { role: 'alert' }, staleness && staleNotice(view, staleness)),
-    el('div', view && gapNotices(view)),
+    el('div', view && missingDataNotices(view)),
     h(
       'main',
       { ref: main, tabIndex: -1, class: staleness ? 'stale' : '' },
@@ -93,13 +94,13 @@ function App(): ComponentChildren {
   ];
 }
 
-function screen(view: View, route: Route): ComponentChildren {
+function screen(view: View, route: PageRoute): ComponentChildren {
   if (route.service !== undefined) return serviceScreen(view, route);
   if (route.tab === 'problems') return problemsScreen(view, route);
   return route.tab === 'directors' ? directorsScreen(view, route) : servicesScreen(view, route);
 }
 
-function tabs(view: View | undefined, route: Route): ComponentChildren {
+function tabs(view: View | undefined, route: PageRoute): ComponentChildren {
   const tab = (name: string | undefined, title: string, count: number | undefined): ComponentChildren =>
     h(
       'a',
@@ -116,7 +117,7 @@ function tabs(view: View | undefined, route: Route): ComponentChildren {
   );
 }
 
-function searchField(route: Route, search: (text: string) => void): ComponentChildren {
+function searchField(route: PageRoute, search: (text: string) => void): ComponentChildren {
   return el(
     'search',
     icon('search'),
@@ -133,15 +134,19 @@ function searchField(route: Route, search: (text: string) => void): ComponentChi
 
 /** The text does not change with the time, because screen readers read each change of an alert. */
 function staleNotice(view: View | undefined, cause: string): ComponentChildren {
-  const shown =
+  const ageText =
     view &&
     (view.nowMs - view.readAtMs > view.intervalMs * 2 || view.staleness === undefined
       ? ` This is the state at ${formatClock(view.readAtMs)}.`
       : ' This is the last known state.');
-  return el('p.notice.bad', badge('error', 'Not live'), el('span', cause, shown, ' The page keeps trying.'));
+  return el(
+    'p.notice.bad',
+    badge('error', 'Not live'),
+    el('span', cause, ageText, ' The page keeps trying.'),
+  );
 }
 
-function gapNotices({ gaps }: View): ComponentChildren {
+function missingDataNotices({ gaps }: View): ComponentChildren {
   const messages = gaps.slice(0, maxGaps).map(({ message }) => message);
   if (gaps.length > maxGaps)
     messages.push(`"lvs-operator status" names ${gaps.length - maxGaps} more missing parts.`);

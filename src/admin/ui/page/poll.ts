@@ -1,10 +1,10 @@
 import { useEffect, useState } from 'preact/hooks';
 import type { View } from '../view.ts';
-import { linkTo, type Route } from './route.ts';
+import { linkTo, type PageRoute } from './route.ts';
 
 export interface Polled {
   /** The last response, with the route that it belongs to. It stays while requests fail. */
-  readonly last?: { readonly view: View; readonly route: Route };
+  readonly last?: { readonly view: View; readonly route: PageRoute };
   readonly failure?: string;
 }
 
@@ -12,7 +12,7 @@ const pollMs = 1000;
 const pollTimeoutMs = 8000;
 
 /** Asks the server for the view of a route, at once and then every second while the tab is visible. */
-export function usePolledView(route: Route): Polled {
+export function usePolledView(route: PageRoute): Polled {
   const [polled, setPolled] = useState<Polled>({});
   const query = linkTo(route).slice(1);
   useEffect(() => {

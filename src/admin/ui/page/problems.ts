@@ -1,11 +1,14 @@
 import { h, type ComponentChildren } from 'preact';
 import type { ProblemView, View } from '../view.ts';
 import { badge, el, pager, toneOf } from './elements.ts';
-import { formatAge, formatCount, formatName, formatSome, isKnownTime, joinParts } from './format.ts';
-import { linkTo, type Route } from './route.ts';
+import { formatAge, formatCount, formatName, formatShortList, isKnownTime, joinParts } from './format.ts';
+import { linkTo, type PageRoute } from './route.ts';
 
-/** The most urgent problems, or else the last events. It always has two lines, so that no change moves the services. */
-export function problemStrip(view: View, route: Route): ComponentChildren {
+/**
+ * A strip above the services with the most urgent problems, or else the last events. It always has the height of two
+ * lines, so that the services below it do not move.
+ */
+export function problemStrip(view: View, route: PageRoute): ComponentChildren {
   const { items, total } = view.problems;
   const problemsLink = linkTo({ tab: 'problems', search: route.search });
   const head =
@@ -39,7 +42,7 @@ export function problemStrip(view: View, route: Route): ComponentChildren {
 }
 
 /** The most urgent problems, above everything else. */
-export function problemsOnTop(view: View, route: Route): ComponentChildren {
+export function problemsOnTop(view: View, route: PageRoute): ComponentChildren {
   const { items, total } = view.problems;
   if (total === 0) return null;
   const problemsLink = linkTo({ tab: 'problems', search: route.search });
@@ -50,7 +53,7 @@ export function problemsOnTop(view: View, route: Route): ComponentChildren {
   );
 }
 
-export function problemsScreen(view: View, route: Route): ComponentChildren {
+export function problemsScreen(view: View, route: PageRoute): ComponentChildren {
   if (view.problems.total > 0) return [problemList(view), pager(view.problems, route)];
   return el('div.card.empty', route.search ? 'No problem matches the search.' : 'No problem is reported.');
 }
@@ -77,7 +80,7 @@ function problemItem(problem: ProblemView, nowMs: number): ComponentChildren {
           'span.muted',
           joinParts(
             location,
-            directors.length > 0 && `on ${formatSome(directors, 3)}`,
+            directors.length > 0 && `on ${formatShortList(directors, 3)}`,
             isKnownTime(since) && `for ${formatAge(since, nowMs)}`,
           ),
         ),

@@ -5,7 +5,10 @@ import { badge, el, table, type Column } from './elements.ts';
 import { formatAge, formatDuration, formatFigure, joinParts } from './format.ts';
 import { highestOf, spanMsOf, sparkline, stateTimeline } from './sparklines.ts';
 
-/** @returns a function that tells the rows of one address apart: by their IPVS service, or their backend of the L7 switch */
+/**
+ * Returns a function that gives a label to tell apart the rows of one address: their backend of the L7 switch, or their
+ * IPVS service.
+ */
 export function createRowLabeller({
   servers,
   addresses,
@@ -28,9 +31,10 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
         : 'No real server is listed.',
     );
   }
-  const highest = highestOf(...items.map(({ history }) => history.rate));
+  const highestRate = highestOf(...items.map(({ history }) => history.rate));
   const rowLabelOf = createRowLabeller(service);
   const inDetail = (column: Column<ServerView>): Column<ServerView>[] => (isDetailed ? [column] : []);
+  // Each column is a tuple of its title, its CSS class, and a function that renders a cell.
   return table(items, [
     [
       'Real server',
@@ -52,7 +56,7 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
       'State',
       'status',
       (server) => {
-        const text = explain(server, view.nowMs);
+        const text = explainState(server, view.nowMs);
         return [stateBadge(server), h('small', { title: text }, text)];
       },
     ],
@@ -65,7 +69,7 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
     ['Active', 'number active', ({ traffic }) => formatFigure(traffic?.activeConnections)],
     ...inDetail(['Inactive', 'number inactive', ({ traffic }) => formatFigure(traffic?.inactiveConnections)]),
     ['Conn/s', 'number rate', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],
-    ['', 'picture rates', ({ history }) => sparkline(view, history.rate, highest)],
+    ['', 'picture rates', ({ history }) => sparkline(view, history.rate, highestRate)],
     ...inDetail(['Last probe', 'probe', (server) => describeProbe(server, view.nowMs)]),
   ]);
 }
@@ -80,7 +84,7 @@ function describeWeight({ weight, configuredWeight = weight }: ServerView): Comp
   return [el('span', formatFigure(weight)), isLowered && el('small', `of ${formatFigure(configuredWeight)}`)];
 }
 
-function explain({ state, message, reason, drain }: ServerView, nowMs: number): string {
+function explainState({ state, message, reason, drain }: ServerView, nowMs: number): string {
   if (state === 'Gone') return 'no longer listed';
   const deadline = drain && `drain ends within ${formatDuration(Date.parse(drain.deadline) - nowMs)}`;
   return joinParts(message ?? (reason !== 'Configured' && reason), deadline);

@@ -1,16 +1,19 @@
-/** One service in detail. */
+/**
+ * The screen of one service in detail. Each column of a table is a tuple of its title, its CSS class, and a function
+ * that renders a cell.
+ */
 import { h, type ComponentChildren } from 'preact';
 import type { ExplainedState } from '#overview';
 import type { ServiceView, View } from '../view.ts';
 import { Chart, maxLines } from './chart.ts';
 import { eventSection, stateColumn } from './directors-screen.ts';
 import { badge, el, pager, section, tableSection } from './elements.ts';
-import { formatAge, formatBitRate, formatFigure, formatName, formatSome, joinParts } from './format.ts';
+import { formatAge, formatBitRate, formatFigure, formatName, formatShortList, joinParts } from './format.ts';
 import { problemsOnTop } from './problems.ts';
-import type { Route } from './route.ts';
+import type { PageRoute } from './route.ts';
 import { createRowLabeller, serverTable } from './servers.ts';
 
-export function serviceScreen(view: View, route: Route): ComponentChildren {
+export function serviceScreen(view: View, route: PageRoute): ComponentChildren {
   const [service] = view.services.items;
   if (service === undefined)
     return el(
@@ -26,7 +29,7 @@ export function serviceScreen(view: View, route: Route): ComponentChildren {
       el('span.muted', describe(service)),
     ),
     problemsOnTop(view, route),
-    facts(service),
+    factList(service),
     section(
       'Real servers',
       el('div.card.servers', serverTable(view, service, true)),
@@ -54,8 +57,8 @@ export function serviceScreen(view: View, route: Route): ComponentChildren {
     tableSection('Routes', service.routes, [
       ['Route', 'name', ({ object }) => `${object.kind} ${formatName(object)}`],
       stateColumn,
-      ['Host names', '', ({ hostnames }) => formatSome(hostnames, 5) || 'all'],
-      ['Backends', '', ({ backends }) => formatSome(backends, 5)],
+      ['Host names', '', ({ hostnames }) => formatShortList(hostnames, 5) || 'all'],
+      ['Backends', '', ({ backends }) => formatShortList(backends, 5)],
     ]),
     tableSection('Conditions', service.conditions, [
       ['Type', 'name', ({ type }) => type],
@@ -71,7 +74,8 @@ function describe({ state, reason, message }: ExplainedState): string {
   return state === 'Ready' ? '' : message || reason;
 }
 
-function facts({
+/** Renders the settings of the service. `proof` says what has shown that it works, such as client traffic. */
+function factList({
   object,
   addresses,
   ports,
@@ -82,18 +86,21 @@ function facts({
   location,
   proof,
 }: ServiceView): ComponentChildren {
-  const granted = addresses.map(({ ip, pool }) =>
+  const vipElements = addresses.map(({ ip, pool }) =>
     el('div', el('code', ip), pool && el('span.muted', ` pool ${pool}`)),
   );
   const rows: [string, ComponentChildren][] = [
-    ['VIPs', granted.length > 0 ? granted : 'none'],
-    ['Ports', formatSome(ports, 20) || 'none'],
-    ['Requested', requested && joinParts(requested.addresses.join(', '), formatSome(requested.ports, 20))],
-    ['Clients', requested?.sourceRanges && formatSome(requested.sourceRanges, 20)],
+    ['VIPs', vipElements.length > 0 ? vipElements : 'none'],
+    ['Ports', formatShortList(ports, 20) || 'none'],
+    [
+      'Requested',
+      requested && joinParts(requested.addresses.join(', '), formatShortList(requested.ports, 20)),
+    ],
+    ['Clients', requested?.sourceRanges && formatShortList(requested.sourceRanges, 20)],
     ['If down', requested?.whenUnavailable],
     ['Scheduler', scheduler],
     ['SNAT', sourceNAT === true && 'yes'],
-    ['Health check', healthChecks && (formatSome(healthChecks, 3) || 'none')],
+    ['Health check', healthChecks && (formatShortList(healthChecks, 3) || 'none')],
     ['Proven', proof],
     ['Kind', object.kind],
     ['File', location],
@@ -107,7 +114,7 @@ function facts({
 function charts(view: View, service: ServiceView): ComponentChildren {
   const { history, servers } = service;
   if (history.active.every((value) => value === null)) return null;
-  const shown = servers.items.slice(0, maxLines);
+  const chartedServers = servers.items.slice(0, maxLines);
   const rowLabelOf = createRowLabeller(service);
   const byServer = (title: string, key: 'rate' | 'active' | 'weight'): ComponentChildren =>
     h(Chart, {
@@ -115,7 +122,7 @@ function charts(view: View, service: ServiceView): ComponentChildren {
       view,
       format: formatFigure,
       isStepped: key !== 'rate',
-      lines: shown.map((server) => ({
+      lines: chartedServers.map((server) => ({
         label: joinParts(server.address, rowLabelOf(server)),
         series: server.history[key],
       })),
@@ -127,11 +134,12 @@ function charts(view: View, service: ServiceView): ComponentChildren {
   return section(
     [
       'History',
-      servers.total > shown.length && el('span.muted', ` of the first ${shown.length} real servers above`),
+      servers.total > chartedServers.length &&
+        el('span.muted', ` of the first ${chartedServers.length} real servers above`),
     ],
     el(
       'div.charts',
-      shown.length > 0 && [
+      chartedServers.length > 0 && [
         byServer('New connections per second', 'rate'),
         byServer('Weight', 'weight'),
         byServer('Active connections', 'active'),

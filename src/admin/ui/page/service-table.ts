@@ -1,8 +1,11 @@
-/** Many services, one line each. */
+/**
+ * The table of services, one line each. Each column is a tuple of its title, its CSS class, and a function that renders
+ * a cell.
+ */
 import { h, type ComponentChildren } from 'preact';
 import type { ServiceView, View } from '../view.ts';
 import { badge, el, table } from './elements.ts';
-import { formatFigure, formatSome } from './format.ts';
+import { formatFigure, formatShortList } from './format.ts';
 import { linkTo } from './route.ts';
 import { sparkline } from './sparklines.ts';
 
@@ -25,13 +28,13 @@ export function serviceTable(view: View): ComponentChildren {
         ({ addresses }) =>
           el(
             'code',
-            formatSome(
+            formatShortList(
               addresses.map(({ ip }) => ip),
               1,
             ) || 'none',
           ),
       ],
-      ['Ports', 'ports', ({ ports }) => formatSome(ports, 2) || '–'],
+      ['Ports', 'ports', ({ ports }) => formatShortList(ports, 2) || '–'],
       ['Servers', 'number', ({ counts }) => (counts ? `${counts.serving}/${counts.total}` : '–')],
       ['Active', 'number', ({ traffic }) => formatFigure(traffic?.activeConnections)],
       ['Conn/s', 'number', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],

@@ -4,9 +4,9 @@ import type { ServiceOnDirector } from '#overview';
 import type { ServiceView, View } from '../view.ts';
 import { ClientConnections } from './connections.ts';
 import { badge, el, pager, toneOf, type AnyState } from './elements.ts';
-import { formatBitRate, formatCount, formatFigure, formatSome, joinParts } from './format.ts';
+import { formatBitRate, formatCount, formatFigure, formatShortList, joinParts } from './format.ts';
 import { problemStrip } from './problems.ts';
-import { linkTo, type Route } from './route.ts';
+import { linkTo, type PageRoute } from './route.ts';
 import { serverTable } from './servers.ts';
 import { serviceLink, serviceTable } from './service-table.ts';
 import { sparkline } from './sparklines.ts';
@@ -14,7 +14,7 @@ import { sparkline } from './sparklines.ts';
 const maxDirectors = 3;
 const maxAddresses = 4;
 
-export function servicesScreen(view: View, route: Route): ComponentChildren {
+export function servicesScreen(view: View, route: PageRoute): ComponentChildren {
   const { items, total } = view.services;
   const emptyMessage = route.search
     ? 'No service matches the search.'
@@ -36,7 +36,7 @@ export function servicesScreen(view: View, route: Route): ComponentChildren {
   ];
 }
 
-function layoutSwitch({ layout }: View, { search }: Route): ComponentChildren {
+function layoutSwitch({ layout }: View, { search }: PageRoute): ComponentChildren {
   const other = layout === 'table' ? 'cards' : 'table';
   const text = other === 'table' ? 'Show as a table' : 'Show as cards';
   return el('div.list-head', el('h2', 'Services'), h('a', { href: linkTo({ search, layout: other }) }, text));
@@ -66,7 +66,7 @@ function countBadge(count: number | undefined, state: AnyState, word: string): C
 function tiles(view: View): ComponentChildren {
   const { servicesByState, servers, traffic, history } = view.totals;
   const { Ready = 0, Degraded = 0, NotReady = 0, Unknown = 0 } = servicesByState;
-  const silent = view.directors.filter(({ isResponding }) => !isResponding).length;
+  const silentCount = view.directors.filter(({ isResponding }) => !isResponding).length;
   const {
     connectionsPerSecond: rate,
     activeConnections,
@@ -83,8 +83,8 @@ function tiles(view: View): ComponentChildren {
       countBadge(Degraded, 'Degraded', 'degraded'),
       countBadge(Unknown, 'Unknown', 'unknown'),
     ]),
-    tile('Directors', formatShare(view.directors.length - silent, view.directors.length, 'responding'), [
-      countBadge(silent, 'NotReady', 'silent'),
+    tile('Directors', formatShare(view.directors.length - silentCount, view.directors.length, 'responding'), [
+      countBadge(silentCount, 'NotReady', 'silent'),
       countBadge(
         view.directors.filter(({ isInMaintenance }) => isInMaintenance).length,
         'Draining',
@@ -124,11 +124,11 @@ function serviceCard(view: View, service: ServiceView): ComponentChildren {
     servers,
     routes = [],
   } = service;
-  const finding = state === 'Ready' ? '' : service.message || service.reason;
+  const problemText = state === 'Ready' ? '' : service.message || service.reason;
   const href = linkTo({ service: id });
   // Directors that carry traffic or are not ready are chosen before those that stand by. They are shown in their usual
   // order.
-  const shown = directors
+  const shownDirectors = directors
     .toSorted((a, b) => Number(isStandby(a)) - Number(isStandby(b)))
     .slice(0, maxDirectors);
   const moreLink = (count: number, noun: string): ComponentChildren =>
@@ -142,16 +142,16 @@ function serviceCard(view: View, service: ServiceView): ComponentChildren {
       addresses.slice(0, maxAddresses).map(({ ip }) => el('code.address', ip)),
       moreLink(addresses.length - maxAddresses, 'VIP'),
       addresses.length === 0 && el('p.muted', 'No VIP'),
-      el('small', joinParts(formatSome(ports, 4), scheduler, object.kind)),
+      el('small', joinParts(formatShortList(ports, 4), scheduler, object.kind)),
       routes.length > 0 &&
         el(
           'small',
-          `${formatCount(routes.length, 'route')}: ${formatSome(
+          `${formatCount(routes.length, 'route')}: ${formatShortList(
             routes.map((route) => route.hostnames[0] ?? route.object.name),
             2,
           )}`,
         ),
-      h('small', { class: 'finding', title: finding }, finding),
+      h('small', { class: 'finding', title: problemText }, problemText),
       traffic?.connectionsPerSecond !== undefined &&
         el(
           'div.flow',
@@ -162,7 +162,7 @@ function serviceCard(view: View, service: ServiceView): ComponentChildren {
     el(
       'div.via',
       el('h3', 'Directors'),
-      el('ul', directors.filter((director) => shown.includes(director)).map(directorNode)),
+      el('ul', directors.filter((director) => shownDirectors.includes(director)).map(directorItem)),
       directors.length === 0 && el('p.note', 'None'),
       moreLink(directors.length - maxDirectors, 'director'),
     ),
@@ -178,7 +178,7 @@ function isStandby({ state, addresses, traffic }: ServiceOnDirector): boolean {
   return state === 'Ready' && addresses?.length === 0 && !traffic?.connectionsPerSecond;
 }
 
-function directorNode(director: ServiceOnDirector): ComponentChildren {
+function directorItem(director: ServiceOnDirector): ComponentChildren {
   const { name, state, reason, traffic } = director;
   const rate = traffic?.connectionsPerSecond;
   const text = isStandby(director)

@@ -7,7 +7,10 @@ import { formatClock, formatDuration } from './format.ts';
 const [width, height] = [300, 24];
 const frame = { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' };
 
-/** The axis grows from a minute to the whole window, so that a page that was just started is not empty. */
+/**
+ * Returns the time that the axis covers. It grows from a minute to the whole length of the history, so that a page that
+ * was just started is not empty.
+ */
 export function spanMsOf({ times, nowMs, windowMs }: View): number {
   return Math.min(windowMs, Math.max(60_000, nowMs - (times[0] ?? nowMs)));
 }
@@ -17,7 +20,10 @@ function positionsOf(view: View): number[] {
   return view.times.map((atMs) => Math.round(10 * width * (1 - (view.nowMs - atMs) / spanMs)) / 10);
 }
 
-/** Returns the stretches of equal keys, each with its first index and the index after its last. A null key is a gap. */
+/**
+ * Returns the stretches of equal keys, each with its first index and the index after its last. A null key belongs to no
+ * stretch.
+ */
 function listRuns<Key>(keys: readonly (Key | null)[]): { key: Key; from: number; to: number }[] {
   const runs: { key: Key; from: number; to: number }[] = [];
   for (const [index, key] of keys.entries()) {

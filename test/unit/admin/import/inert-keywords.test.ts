@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { advice } from '../../../../src/admin/import/keepalived/unread.ts';
+import { keywordAdvice } from '../../../../src/admin/import/keepalived/unread.ts';
 import { infoNote } from '../../../../src/admin/import/notes.ts';
 import { inertLines } from './behaviour/inert-keywords.ts';
 
@@ -20,7 +20,7 @@ it('each pattern of keywords that import only notes has a line in the behaviour 
       ' ',
     ),
   ];
-  const unproven = advice
+  const unproven = keywordAdvice
     .filter(({ note }) => note === infoNote)
     .flatMap(({ keywords }) => keywords.source.slice('^(?:'.length, -')$'.length).split(/\|(?![^(]*\))/))
     .filter((pattern) => ![...played, ...exempt].some((keyword) => new RegExp(`^${pattern}$`).test(keyword)));

@@ -21,7 +21,7 @@ function convert(text: string, host: Record<string, string>, rules: string | und
         path in host ? { ok: true, text: host[path] ?? '' } : { ok: false, message: 'missing' },
       glob: () => [],
     },
-    savePacketRules: () => rules,
+    readIptablesSave: () => rules,
     target: 'files',
     namespace: 'default',
     flags: { directors: '192.0.2.1,192.0.2.2' },

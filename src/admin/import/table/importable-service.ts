@@ -3,7 +3,7 @@ import { ipFamily, type IpAddress } from '#base';
 import { reservedReason } from '#plan';
 import type { ImportInput, DeepPartial } from '../importer.ts';
 import { changedNote, droppedNote, changesBehaviour, infoNote, sourceError, type Note } from '../notes.ts';
-import { fitCheck, type FittedChecks } from './fit-check.ts';
+import { adaptCheck, type CheckCache } from './adapt-check.ts';
 import type { TableDestination, TableForwarding, TablePort, TableServer, TableService } from './table.ts';
 
 const maxWeight = 1000;
@@ -12,29 +12,32 @@ const maxThreshold = 2 ** 31 - 1;
 type Role = 'real server' | 'sorry server';
 type ServicesByVip = ReadonlyMap<IpAddress, readonly { readonly service: TableService }[]>;
 
-/** A service that our API can express. It has no port 0, and its servers have a port only if they translate it. */
-export interface FittedService extends Omit<TableService, 'servers'> {
-  readonly servers: readonly FittedServer[];
+/**
+ * A service of the source, in a form that our API can express. It has no port 0, and a server has a port only if it
+ * differs from the port of the service.
+ */
+export interface ImportableService extends Omit<TableService, 'servers'> {
+  readonly servers: readonly ImportableServer[];
 }
 
-export interface FittedServer extends Omit<TableServer, 'check'> {
+export interface ImportableServer extends Omit<TableServer, 'check'> {
   readonly healthCheck: DeepPartial<HealthCheckSpec> | undefined;
 }
 
 /**
- * Changes or drops the parts of a service that a director would reject, with a note for each.
+ * Changes or drops the parts of a service that a director would reject, with a note for the user about each.
  * @param vips the services of each VIP
  * @throws LvsError LVS_IMPORT_INVALID if no real server is left
  */
-export function fitService(
+export function makeServiceImportable(
   service: TableService,
   vips: ServicesByVip,
   target: ImportInput['target'],
-  checks: FittedChecks,
-): FittedService {
+  checkCache: CheckCache,
+): ImportableService {
   const notes = [...service.notes];
   const { at } = service;
-  const name = describeService(service);
+  const name = formatServiceAddresses(service);
   const addresses = service.addresses.filter((ip) => {
     const why = reservedReason(ip);
     if (why !== undefined) notes.push(droppedNote(at, `${ip} ${why}, so it cannot be a VIP.`));
@@ -55,15 +58,15 @@ export function fitService(
       droppedNote(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`),
     );
 
-  const fitted = { ...service, addresses, ports };
+  const adaptedService = { ...service, addresses, ports };
   const seen = new Set<string>();
   const isUsable = (server: TableDestination, role: Role): boolean => {
-    const key = `${server.address} ${fitDestination(server, fitted).port}`;
+    const key = `${server.address} ${adaptDestination(server, adaptedService).port}`;
     const why = seen.has(key)
       ? 'is already a real server of this service'
-      : target === 'files' && isOnOwnVip(server, role, fitted)
+      : target === 'files' && isOnOwnVip(server, role, adaptedService)
         ? undefined
-        : findRejection(server, fitted, vips);
+        : findRejection(server, adaptedService, vips);
     seen.add(key);
     if (why !== undefined) notes.push(droppedNote(server.at, `The ${role} ${server.address} ${why}.`));
     // A range of ports cannot translate to the server's port. With persistence that changes nothing, because the kernel
@@ -84,18 +87,20 @@ export function fitService(
   };
   const servers = service.servers.filter((server) => isUsable(server, 'real server'));
   if (servers.length === 0 && addresses.length > 0 && (service.servers.length > 0 || service.hasLostServers))
-    throw noServersError(fitted, notes);
-  const sorryServer = target === 'files' ? moveOffLoopback(fitted, notes) : service.sorryServer;
+    throw noServersError(adaptedService, notes);
+  const sorryServer = target === 'files' ? moveOffLoopback(adaptedService, notes) : service.sorryServer;
   const scale = findWeightScale({ ...service, servers }, notes);
   return {
-    ...fitted,
+    ...adaptedService,
     isGrouped: service.isGrouped === true || hasAllPorts,
     onePacket: service.onePacket === true && allowsOnePacket,
     quorum: scaleQuorum(service.quorum, scale),
-    servers: servers.map((server) => fitServer(server, fitted, { scale, checks }, notes)),
+    servers: servers.map((server) =>
+      adaptServer(server, adaptedService, { scale, checks: checkCache }, notes),
+    ),
     sorryServer:
       sorryServer !== undefined && isUsable(sorryServer, 'sorry server')
-        ? fitDestination(sorryServer, fitted)
+        ? adaptDestination(sorryServer, adaptedService)
         : undefined,
     notes,
   };
@@ -106,13 +111,13 @@ function noServersError(service: TableService, notes: readonly Note[]): Error {
   const cause = last === undefined ? '' : ` Line ${last.at.line}: ${last.message}`;
   return sourceError(
     service.at,
-    `no real server of ${describeService(service)} can be imported, so its clients would be refused.${cause}`,
+    `no real server of ${formatServiceAddresses(service)} can be imported, so its clients would be refused.${cause}`,
   );
 }
 
 /**
- * Replaces a sorry server on loopback by the VIP. With DR, the kernel delivers to any local address alike, and the VIP
- * is an address that every master has.
+ * Replaces a sorry server on loopback by the VIP. With DR, the kernel delivers the packet to the local host whichever
+ * local address the server has, and the VIP is an address that every master has.
  */
 function moveOffLoopback(
   { sorryServer, addresses: [vip, other] }: TableService,
@@ -131,7 +136,10 @@ function moveOffLoopback(
   return { ...sorryServer, address: vip, forwarding: { method: 'DR' } };
 }
 
-/** A service on port 0 gets the connections that no other service of its address takes. */
+/**
+ * Lists the port ranges that replace port 0. An IPVS service on port 0 gets the connections that no other service of
+ * its address takes.
+ */
 function listFreePorts(
   { protocol }: TablePort,
   addresses: readonly IpAddress[],
@@ -152,8 +160,8 @@ function listFreePorts(
   return free;
 }
 
-/** Names a service in a note. */
-export function describeService({ addresses }: Pick<TableService, 'addresses'>): string {
+/** Names a service by its addresses, for a note. */
+export function formatServiceAddresses({ addresses }: Pick<TableService, 'addresses'>): string {
   return addresses.length > 3 ? `${addresses[0]} to ${addresses.at(-1)}` : addresses.join(', ');
 }
 
@@ -165,7 +173,7 @@ function isOnOwnVip(server: TableDestination, role: Role, service: TableService)
   if (!service.addresses.includes(server.address)) return false;
   return role === 'sorry server'
     ? server.forwarding.method === 'DR'
-    : fitDestination(server, service).port !== undefined;
+    : adaptDestination(server, service).port !== undefined;
 }
 
 function findRejection(
@@ -183,7 +191,7 @@ function findRejection(
   );
 }
 
-function fitDestination(
+function adaptDestination(
   { at, address, port, forwarding }: TableDestination,
   { ports }: TableService,
 ): TableDestination {
@@ -192,26 +200,26 @@ function fitDestination(
     port === 0 ||
     ports.every((tablePort) => tablePort.port === port) ||
     hasRange(ports);
-  return { at, address, port: keepsPort ? undefined : port, forwarding: fitForwarding(forwarding) };
+  return { at, address, port: keepsPort ? undefined : port, forwarding: adaptForwarding(forwarding) };
 }
 
 function hasRange(ports: TableService['ports']): boolean {
   return ports.some(({ endPort }) => endPort !== undefined);
 }
 
-function fitForwarding({ method, tunnel }: TableForwarding): TableForwarding {
+function adaptForwarding({ method, tunnel }: TableForwarding): TableForwarding {
   if (method !== 'TUN' || (tunnel?.type ?? 'IPIP') === 'IPIP') return { method };
   const checksum = tunnel?.checksum === 'None' ? undefined : tunnel?.checksum;
   return { method, tunnel: { type: tunnel?.type, port: tunnel?.port, checksum } };
 }
 
-function fitServer(
+function adaptServer(
   server: TableServer,
   service: TableService,
-  { scale, checks }: { readonly scale: number; readonly checks: FittedChecks },
+  { scale, checks }: { readonly scale: number; readonly checks: CheckCache },
   notes: Note[],
-): FittedServer {
-  const destination = fitDestination(server, service);
+): ImportableServer {
+  const destination = adaptDestination(server, service);
   const [first, second] = service.ports;
   const port =
     destination.port ?? (second === undefined && first?.endPort === undefined ? first?.port : undefined);
@@ -233,13 +241,14 @@ function fitServer(
     weight: scaleWeight(server.weight, scale),
     upperThreshold: upper || undefined,
     lowerThreshold: lower || undefined,
-    healthCheck: server.check && fitCheck(server.check, isSameProtocol ? port : undefined, notes, checks),
+    healthCheck: server.check && adaptCheck(server.check, isSameProtocol ? port : undefined, notes, checks),
   };
 }
 
+/** Returns the factor that brings the weights of a service within the limit of our API. */
 function findWeightScale(service: TableService, notes: Note[]): number {
   const highest = service.servers.reduce((max, { weight }) => Math.max(max, weight), 0);
-  const name = describeService(service);
+  const name = formatServiceAddresses(service);
   if (schedulerTraits(service.scheduler)?.tableSize !== undefined && highest > 1) {
     const message = `Directors scale the weights of ${name} to the hash table of sh, so some clients may move once.`;
     notes.push(infoNote(service.at, message));

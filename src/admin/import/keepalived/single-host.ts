@@ -9,18 +9,20 @@ import type { Statement } from './statement.ts';
 import { linkLocal, readInstance, type ImportedInstances } from './vrrp-instances.ts';
 
 /**
- * The keywords of the VRRP election. They get their own note here, because their usual notes speak of a second
+ * The keywords of the VRRP election. They get a special note here, because the general notes for them assume a second
  * director.
  */
 const electionKeywords =
   /^(?:advert_int|(?:uni|m)cast_src_ip|authentication|lvs_sync_daemon\w*|\w*down_timer_adverts|dont_track_primary|interface_up_down_delays)$/;
+/** The keywords that react to the VRRP state or change it: notify scripts and tracking. */
 const stateKeywords = /^(?:notify(?:_master|_backup|_fault|_stop)?|(?:vrrp_)?track_\w+|vrrp_script)$/;
 
 /**
- * Reads the addresses of the VRRP instances. The gateway of NAT servers becomes a floating address like any other.
+ * Reads the addresses of the VRRP instances. Those that a virtual server uses are `vips`, and all others are
+ * `floating`, including the default gateway of NAT servers.
  * @param host the address that `--directors` names
  */
-export function readLoneInstances(
+export function readSingleHostInstances(
   root: Statement,
   services: readonly TableService[],
   host: IpAddress,
@@ -46,6 +48,7 @@ export function readLoneInstances(
   return { vips: ips.filter((ip) => served.has(ip)), floating: ips.filter((ip) => !served.has(ip)) };
 }
 
+/** Leaves out the statements that only matter for failover, each with a note for the user. */
 function skipFailover(root: Statement): void {
   const vrrpBlocks = [root, ...root.blocks('vrrp_instance', 'vrrp_sync_group')];
   for (const line of vrrpBlocks.flatMap(({ children = [] }) => children)) {

@@ -23,35 +23,34 @@ const secretParameter =
 const userInfo = /(?:\/\/[^/]*|^[^?:]*:[^?]*)@/;
 
 /**
- * Returns the nearest check that our API accepts, without the fields that have their default.
+ * Returns the nearest health check that our API accepts, without the fields that have their default. Each change adds a
+ * note for the user.
  * @param serverPort the port that is probed by default, if there is only one
- * @param cache the checks that this import has already fitted
+ * @param cache the checks that this import has already adapted
  */
-export function fitCheck(
+export function adaptCheck(
   { at, spec }: TableCheck,
   serverPort: number | undefined,
   notes: Note[],
-  cache: FittedChecks,
+  cache: CheckCache,
 ): Check {
-  const written = { ...spec, port: spec.port === serverPort ? undefined : spec.port };
-  const key = JSON.stringify(written);
+  const sourceCheck = { ...spec, port: spec.port === serverPort ? undefined : spec.port };
+  const key = JSON.stringify(sourceCheck);
   const adjustments: Adjustment[] = [];
-  const fitted = cache.get(key) ?? {
-    check: simplify({ ...written, ...fitNumbers(spec, adjustments) }, adjustments),
+  const adapted = cache.get(key) ?? {
+    check: simplify({ ...sourceCheck, ...clampNumbers(spec, adjustments) }, adjustments),
     adjustments,
   };
-  cache.set(key, fitted);
-  for (const [makeNote, message] of fitted.adjustments) notes.push(makeNote(at, message));
-  return fitted.check;
+  cache.set(key, adapted);
+  for (const [makeNote, message] of adapted.adjustments) notes.push(makeNote(at, message));
+  return adapted.check;
 }
 
+/** A change to a check, from which a note is made for each place in the source that has this check. */
 type Adjustment = readonly [makeNote: typeof changedNote, message: string];
 
 /** A cache for one import. Most servers have the same check, and parsing it for each would take most of the time. */
-export type FittedChecks = Map<
-  string,
-  { readonly check: Check; readonly adjustments: readonly Adjustment[] }
->;
+export type CheckCache = Map<string, { readonly check: Check; readonly adjustments: readonly Adjustment[] }>;
 
 /** Drops the parts of a check that our API rejects, down to a plain TCP connection or a ping. */
 function simplify(check: Check, adjustments: Adjustment[]): Check {
@@ -101,31 +100,32 @@ function findPassword({ http, https, smtp, dns }: Check): string | undefined {
   return names.some((name) => userInfo.test(name ?? '')) ? `its host name ${why}` : undefined;
 }
 
-function fitNumbers(spec: Check, adjustments: Adjustment[]): Check {
-  const fit = (field: keyof Check, value: number, min: number, max: number): number => {
-    const fitted = Math.min(Math.max(Math.round(value), min), max);
-    if (fitted !== value)
+function clampNumbers(spec: Check, adjustments: Adjustment[]): Check {
+  const clamp = (field: keyof Check, value: number, min: number, max: number): number => {
+    const clamped = Math.min(Math.max(Math.round(value), min), max);
+    if (clamped !== value)
       adjustments.push([
         changedNote,
-        `${field} is ${fitted} instead of ${value}: it takes whole numbers from ${min} to ${max}.`,
+        `${field} is ${clamped} instead of ${value}: it takes whole numbers from ${min} to ${max}.`,
       ]);
-    return fitted;
+    return clamped;
   };
   // A UDP check without an expected reply detects a dead host only by the ICMP error that follows three ARP requests,
   // so its timeout must be longer than those take.
   const minTimeoutSeconds = spec.udp !== undefined && spec.udp.expect === undefined ? 4 : 1;
   return {
-    intervalSeconds: fit('intervalSeconds', spec.intervalSeconds ?? 2, 1, 3600),
-    timeoutSeconds: fit('timeoutSeconds', spec.timeoutSeconds ?? minTimeoutSeconds, minTimeoutSeconds, 60),
+    intervalSeconds: clamp('intervalSeconds', spec.intervalSeconds ?? 2, 1, 3600),
+    timeoutSeconds: clamp('timeoutSeconds', spec.timeoutSeconds ?? minTimeoutSeconds, minTimeoutSeconds, 60),
     retryDelaySeconds:
       spec.retryDelaySeconds === undefined
         ? undefined
-        : fit('retryDelaySeconds', spec.retryDelaySeconds, 1, 3600),
-    successThreshold: spec.successThreshold && fit('successThreshold', spec.successThreshold, 1, 100),
-    failureThreshold: spec.failureThreshold && fit('failureThreshold', spec.failureThreshold, 1, 100),
+        : clamp('retryDelaySeconds', spec.retryDelaySeconds, 1, 3600),
+    successThreshold: spec.successThreshold && clamp('successThreshold', spec.successThreshold, 1, 100),
+    failureThreshold: spec.failureThreshold && clamp('failureThreshold', spec.failureThreshold, 1, 100),
   };
 }
 
+/** Validates a check with the parser of our API, by wrapping it in a dummy RealServer. */
 function parseCheck(check: Check): {
   readonly spec?: HealthCheckSpec | undefined;
   readonly errors: readonly FieldError[];
@@ -159,15 +159,15 @@ function omitDefaults(check: Check, type: string): Check {
   const required = { dns: { name: 'any.invalid' }, udp: { expect: { text: 'any.invalid' } } }[type] ?? {};
   const defaults = defaultsByType.get(type) ?? parseCheck({ [type]: required }).spec;
   defaultsByType.set(type, defaults);
-  return Object.assign({ [type]: {} }, subtract(check, defaults));
+  return Object.assign({ [type]: {} }, omitEqualFields(check, defaults));
 }
 
-function subtract(value: object, defaults: unknown): object {
+function omitEqualFields(value: object, defaults: unknown): object {
   if (!isRecord(defaults)) return value;
   return Object.fromEntries(
     Object.entries(value).flatMap(([key, field]: [string, unknown]) => {
       if (field === undefined || isEqualJson(field, defaults[key])) return [];
-      return [[key, isRecord(field) ? subtract(field, defaults[key]) : field]];
+      return [[key, isRecord(field) ? omitEqualFields(field, defaults[key]) : field]];
     }),
   );
 }
