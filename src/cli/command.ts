@@ -21,11 +21,14 @@ export interface Command {
   readonly usage: string;
   /** Paragraphs are wrapped; indented ones are printed as they are. */
   readonly description: string;
-  /** The words that a placeholder of the usage line stands for. */
+  /** The words that shell completion offers for the placeholder in the usage line. */
   readonly completions?: readonly string[];
   /** Command lines without the program's name. */
   readonly examples: readonly [string, ...string[]];
-  /** Set if the output is a log, or is for programs, so that it is printed as it is. */
+  /**
+   * Set if the output is a log, or is data for programs. It is then printed as it is, without being adapted to a
+   * terminal.
+   */
   readonly prints?: 'log' | 'data';
   readonly flags: readonly Flag[];
   readonly takesArguments: boolean;
@@ -38,7 +41,7 @@ export interface CommandEntry {
   readonly name: string;
   /** One line. */
   readonly summary: string;
-  /** `kubectl lvs` lists only the commands for a cluster's users. */
+  /** Whether the help of the kubectl plugin, `kubectl lvs`, lists the command. */
   readonly isForPlugin?: true;
   load(): Promise<Command>;
 }

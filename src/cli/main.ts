@@ -2,7 +2,10 @@ import { obeyStopSignals } from './process/stop-signal.ts';
 import { sizeHeapFor } from './process/v8-flags.ts';
 import { completePlugin, runCommandLine } from './run.ts';
 
-/** The only place that uses the global `process`; other code gets what it needs as arguments. */
+/**
+ * The entry point. It connects the command line to this process: its arguments, environment, standard streams and exit
+ * status. Commands get the streams and the environment as a `CommandIo`, so that tests can replace them.
+ */
 async function runProcess(): Promise<void> {
   obeyStopSignals();
   // A director sizes its heap later, after its first reconcile.
@@ -13,6 +16,7 @@ async function runProcess(): Promise<void> {
       if (error.code !== 'EPIPE') throw error;
     });
   }
+  // kubectl runs the program under this name to complete the arguments of `kubectl lvs`.
   if (process.argv[1]?.endsWith('/kubectl_complete-lvs') === true) {
     process.stdout.write(await completePlugin(process.argv.slice(2)));
     return;

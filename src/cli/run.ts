@@ -19,7 +19,7 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
     const topic = name === 'help' ? rest[0] : undefined;
     const command = topic === undefined ? undefined : await findCommand(topic);
     if (topic !== undefined && command === undefined) return rejectCommand(topic, io);
-    io.out(adaptProgramName(command === undefined ? formatOverview(io) : formatCommandHelp(command), io));
+    io.out(adaptProgramName(command === undefined ? formatProgramHelp(io) : formatCommandHelp(command), io));
     return name === undefined ? 2 : 0;
   }
   if (name === '--version' || name === 'version') {
@@ -91,7 +91,7 @@ async function rejectCommand(name: string, io: CommandIo): Promise<number> {
   return 2;
 }
 
-/** Returns the end of a sentence about an unknown word. */
+/** Returns the end of a sentence about an unknown word: a full stop, or a suggestion of the nearest known word. */
 async function suggest(word: string, known: readonly string[]): Promise<string> {
   const { nearestWord } = await import('#api');
   const nearest = nearestWord(word, known);
@@ -107,7 +107,7 @@ function printsData({ prints }: Command, { strings, booleans }: CommandInput): b
   return prints === 'data' || strings['output'] === 'json' || booleans['json'] === true;
 }
 
-function formatOverview({ isPlugin = false }: CommandIo): string {
+function formatProgramHelp({ isPlugin = false }: CommandIo): string {
   const width = Math.max(...commands.map((command) => command.name.length));
   const groups = Object.entries(commandGroups).flatMap(([heading, group]) => {
     const listed = isPlugin ? group.filter(({ isForPlugin }) => isForPlugin) : group;

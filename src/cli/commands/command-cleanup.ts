@@ -1,7 +1,7 @@
 import { cleanUp } from '#director';
 import { requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { findPackaged, packagedPaths } from '../flags/packaged-paths.ts';
+import { findPackagedPath, packagedPaths } from '../flags/packaged-paths.ts';
 import { createLogger } from '../process/logger.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
@@ -64,5 +64,5 @@ the iptables rules and take no new connections, and sourceRanges no longer apply
  * director with another one.
  */
 function findConfigurationOf(stateDirectory: string): string | undefined {
-  return stateDirectory === stateDirFlag.default ? findPackaged('config') : undefined;
+  return stateDirectory === stateDirFlag.default ? findPackagedPath('config') : undefined;
 }

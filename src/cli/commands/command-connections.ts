@@ -79,6 +79,7 @@ Exit status: 1 if a director cannot be asked, and otherwise 0, even if nothing m
       io.out(
         `${asJson ? formatPrintableJson(list, 2) : formatConnections(list, scope.kind === 'cluster')}\n`,
       );
+      // `gaps` say why the result is incomplete. Only a reached limit (Truncated) is no failure.
       return list.gaps.every(({ reason }) => reason === 'Truncated') ? 0 : 1;
     } finally {
       await source.close();
@@ -102,8 +103,8 @@ function readClient(text: string): string {
 
 function readServer(text: string): string {
   const [, host = '', port] = /^\[?(.+?)\]?:(\d{1,5})$/.exec(text) ?? [];
-  const withPort = tryParseIpAddress(host);
-  const address = tryParseIpAddress(text) ?? (withPort && formatAddressAndPort(withPort, Number(port)));
+  const hostIp = tryParseIpAddress(host);
+  const address = tryParseIpAddress(text) ?? (hostIp && formatAddressAndPort(hostIp, Number(port)));
   if (address !== undefined || /^[a-z\d][a-z\d.-]*$/.test(text)) return address ?? text;
   throw new UsageError(
     `--server must be an IP address, with or without a port, or the name of a pod, not "${text}"`,

@@ -27,7 +27,7 @@ import { parseYaml } from '../flags/cluster-flags.ts';
 import { logFlags } from '../flags/log-flags.ts';
 import { quotasFlag, readQuotas } from '../flags/quotas-flag.ts';
 import { openLog } from '../process/logger.ts';
-import { openLogLevelSwitch } from '../process/log-level-switch.ts';
+import { openLogLevelSocket } from '../process/log-level-socket.ts';
 import { controllerPort, readListen } from '../flags/listen-flag.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { prometheusFlags, readPrometheus } from '../flags/prometheus-flags.ts';
@@ -210,10 +210,10 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
   });
   const controlDirectory = input.strings['control-dir'];
   let controller: Controller | undefined;
-  const logLevelSwitch =
+  const controlSocket =
     controlDirectory === undefined
       ? undefined
-      : await openLogLevelSwitch(controlDirectory, log, systemTimers, (line) =>
+      : await openLogLevelSocket(controlDirectory, log, systemTimers, (line) =>
           handleControllerWeightsQuery(line, controller),
         );
   const endpoint =
@@ -262,7 +262,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
   await controller.stop();
   await endpoint?.close();
   await connection.close();
-  await logLevelSwitch?.close();
+  await controlSocket?.close();
   return 0;
 }
 
@@ -282,9 +282,9 @@ function readDirectorNodes(input: CommandInput): NodeSelector | undefined {
 function readLease(input: CommandInput) {
   const lease = {
     name: requireString(input, 'lease-name'),
-    durationMs: readSeconds(input, 'lease-duration'),
-    renewDeadlineMs: readSeconds(input, 'lease-renew-deadline'),
-    retryPeriodMs: readSeconds(input, 'lease-retry-period'),
+    durationMs: readSecondsAsMs(input, 'lease-duration'),
+    renewDeadlineMs: readSecondsAsMs(input, 'lease-renew-deadline'),
+    retryPeriodMs: readSecondsAsMs(input, 'lease-retry-period'),
   };
   // The rules of client-go: a leader gives up before others take over, and has time for two attempts to renew.
   if (lease.durationMs <= lease.renewDeadlineMs)
@@ -295,7 +295,7 @@ function readLease(input: CommandInput) {
 }
 
 /** @throws UsageError */
-function readSeconds(input: CommandInput, name: string): number {
+function readSecondsAsMs(input: CommandInput, name: string): number {
   const value = requireString(input, name);
   const seconds = Number(value);
   if (!/^\d+(?:\.\d{1,3})?$/.test(value) || seconds < 0.1 || seconds > 3600)

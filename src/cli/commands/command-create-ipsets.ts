@@ -13,6 +13,7 @@ Existing sets keep their contents.`,
   flags: [],
   takesArguments: false,
   run: () => {
+    // These ipsets belong to the rules with which directors relay the packets of routed VIPs to each other.
     new RingSets({ libc: loadLibc() }).create(['IPv4', 'IPv6']);
     return Promise.resolve(0);
   },

@@ -67,10 +67,12 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   const stopped = waitForStop();
   // Without a listener, SIGHUP would terminate the process. A starting director reads the manifests anyway.
   process.on('SIGHUP', () => {});
-  // This variable marks the helper process that a stopping director starts to run its Stop hooks
-  // (`stop-hook-process.ts`).
+  // This variable marks a helper process that a stopping director has started. The helper runs the director's Stop
+  // hooks unless the director is restarted (`stop-hook-process.ts`).
   if (io.env['LVS_AWAITS_RESTART'] !== undefined)
     return (await import('../process/stop-hook-process.ts')).takeStopHooks(input, io, stopped);
+  // The origin identifies this director's object source and configuration. A table that was saved with another origin
+  // is not restored.
   const origin = describeOrigin(input);
   const stateDirectory = requireString(input, 'state-dir');
   const restored = await withoutOptimizing(() =>

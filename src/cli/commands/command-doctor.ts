@@ -2,7 +2,7 @@ import { formatCount } from '#base';
 import { examineHost, type CheckResult } from '#doctor';
 import { requireOneOf, requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { findPackaged, packagedPaths } from '../flags/packaged-paths.ts';
+import { findPackagedPath, packagedPaths } from '../flags/packaged-paths.ts';
 import { foldText } from '../fold-text.ts';
 
 export const doctorCommand: Command = {
@@ -41,7 +41,7 @@ Exit status: 0 without errors, 1 with errors. Warnings do not count.`,
   run: (input, io) => {
     const output = requireOneOf(input, 'output', ['text', 'json']);
     const pathOf = (flag: keyof typeof packagedPaths): string | undefined =>
-      input.strings[flag] ?? findPackaged(flag);
+      input.strings[flag] ?? findPackagedPath(flag);
     const findings = examineHost({
       configurationFile: pathOf('config'),
       manifestFolder: pathOf('manifests'),

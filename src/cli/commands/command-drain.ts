@@ -13,11 +13,11 @@ import { waitForStop } from '../process/stop-signal.ts';
 
 const defaultStateDirectory = String(stateDirFlag.default);
 const kinds = ['Server', 'RealServer', 'Pod', 'Node', 'Director'];
-const subjects = `(${kinds.join('|').toLowerCase()}) [NAME]`;
+const subjectUsage = `(${kinds.join('|').toLowerCase()}) [NAME]`;
 
 export const drainCommand: Command = {
   name: 'drain',
-  usage: `drain ${subjects} [FLAGS]`,
+  usage: `drain ${subjectUsage} [FLAGS]`,
   examples: ['drain server 198.51.100.11', 'drain director --wait', 'drain pod web-1 -n shop --wait'],
   description: `
 Draining real servers get no new connections. Open connections continue until they end or the drain timeout of their
@@ -59,7 +59,7 @@ timeout for a pod behind the L7 switch, and if you may not list Directors.`,
 
 export const undrainCommand: Command = {
   name: 'undrain',
-  usage: `undrain ${subjects} [FLAGS]`,
+  usage: `undrain ${subjectUsage} [FLAGS]`,
   examples: ['undrain server 198.51.100.11', 'undrain director'],
   description: `
 Reverts "lvs-operator drain", so that the real servers get new connections again. Open connections are not

@@ -97,7 +97,7 @@ const files: SourceFiles = {
       .toSorted(),
 };
 
-function savePacketRules(): string | undefined {
+function readIptablesSave(): string | undefined {
   const results = ['iptables-save', 'ip6tables-save'].map((command) => runCommand(command, []));
   // A host without these programs has no such rules.
   const { status = 0 } = results[0] ?? {};
@@ -124,11 +124,12 @@ async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
     ...settings,
     file: { name, text: read.text },
     files,
-    readIptablesSave: savePacketRules,
+    readIptablesSave,
   });
   const startBlockers =
     settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];
   const result = { ...converted, notes: [...converted.notes, ...startBlockers] };
+  // A note tells the user of a difference from the source, or only informs.
   const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];
   const differenceCount = formatNotes(notes.filter(changesBehaviour)).length;
   const differences = differenceCount === 0 ? 'no differences' : formatCount(differenceCount, 'difference');
@@ -164,7 +165,7 @@ function readSettings(
   return { target, namespace, flags: Object.fromEntries(givenFlags) };
 }
 
-/** Writes the layout of /etc/lvs-operator. */
+/** Writes the result into a folder, in the layout of /etc/lvs-operator. */
 function writeFolder(folder: string, { objects, notes }: ImportResult, overwrites: boolean): void {
   const settings = objects.filter(({ manifest }) => manifest.kind === 'DirectorConfiguration');
   const parts = [

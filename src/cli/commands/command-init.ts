@@ -67,12 +67,13 @@ interface Addition {
   readonly isNew: boolean;
 }
 
-interface ThisHost {
+/** What `init` needs from the host, which tests replace: its addresses, and a trial of the new service. */
+interface HostAccess {
   readonly addresses: readonly OwnAddress[];
   readonly tryService: typeof tryFirstService;
 }
 
-export async function runInit(input: CommandInput, io: CommandIo, host: ThisHost): Promise<number> {
+export async function runInit(input: CommandInput, io: CommandIo, host: HostAccess): Promise<number> {
   const folder = resolve(requireString(input, 'output'));
   // The VIPs of existing manifests do not count as the host's own addresses, because a running director has put them
   // there.
@@ -123,7 +124,7 @@ function nothingWrittenError(cause: string, hint = 'Nothing was written.'): LvsE
   return new LvsError('LVS_CONFIG_INVALID', cause, { hint });
 }
 
-/** @returns undefined if the file needs no change */
+/** Returns what must be written to director.yaml, or undefined if the file needs no change. */
 function planSettings(path: string, service: FirstService): Addition | undefined {
   const failover = service.directors.length === 0 ? '' : `\n${formatFailover(service)}`;
   if (!existsSync(path)) return { path, text: emptyConfiguration + failover, isNew: true };
@@ -184,9 +185,12 @@ function write({ path, text, isNew }: Addition): void {
 function describeStart({ directors }: FirstService, folder: string): readonly string[] {
   const unit = 'lvs-operator-director';
   const isPackaged = folder === packagedFolder;
-  const byHand = `  lvs-operator director --manifests ${folder}/manifests --config ${folder}/director.yaml`;
+  const manualStartCommand = `  lvs-operator director --manifests ${folder}/manifests --config ${folder}/director.yaml`;
   if (directors.length === 0)
-    return ['Start the director, unless it runs:', isPackaged ? `  systemctl enable --now ${unit}` : byHand];
+    return [
+      'Start the director, unless it runs:',
+      isPackaged ? `  systemctl enable --now ${unit}` : manualStartCommand,
+    ];
   return [
     'The directors authenticate their messages with a key, which both need. Make it once, unless it exists:',
     `  (set -C; umask 077; head -c 32 /dev/urandom | base64 >${packagedFolder}/peer.key)`,
@@ -197,7 +201,7 @@ function describeStart({ directors }: FirstService, folder: string): readonly st
     'Then run on both:',
     [
       '  apt install keepalived && systemctl disable --now keepalived',
-      isPackaged ? `  systemctl enable ${unit} && systemctl restart ${unit}` : byHand,
+      isPackaged ? `  systemctl enable ${unit} && systemctl restart ${unit}` : manualStartCommand,
     ].join('\n'),
   ];
 }

@@ -18,9 +18,9 @@ import {
 } from '../format/format-inspect.ts';
 import { wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
-import { untilOutputCloses } from '../process/reader-gone.ts';
+import { untilOutputCloses } from '../process/output-closed.ts';
 import { adaptProgramName } from '../program-name.ts';
-import { adviseOnService } from './inspect-advice.ts';
+import { warnOfSharedServers } from './inspect-advice.ts';
 import { describeMissing, findSubject, isRoute, type FoundSubject } from './inspect-subject.ts';
 import { kindWords, parseSubject, type CommandSubject } from '../flags/subject.ts';
 import { anyService, locateSubject } from './locate-subject.ts';
@@ -62,6 +62,7 @@ Exit status: 0 if the object serves clients, even if it is degraded. Otherwise 1
 };
 
 async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<number> {
+  // The subject is the object that the user has named. `anyService` is its kind if the user gives none.
   const namedSubject = parseSubject(input.positionals, kinds, anyService);
   const asJson = isJson(input);
   const schemaVersion = readSchemaVersion(input, asJson);
@@ -91,7 +92,7 @@ async function runInspectCommand(input: CommandInput, io: CommandIo): Promise<nu
       io.err(`lvs-operator inspect: ${formatMissing(widerOverview, subject)}`);
       return 1;
     }
-    const advice = 'service' in found ? await adviseOnService(found.service, overview, source) : [];
+    const advice = 'service' in found ? await warnOfSharedServers(found.service, overview, source) : [];
     const withAdvice = { ...found.overview, problems: [...found.overview.problems, ...advice] };
     io.out(
       asJson
@@ -156,8 +157,8 @@ function formatFound(found: FoundSubject, { booleans }: CommandInput, io: Comman
 }
 
 /**
- * Says that the object was not found, with possible causes: it may be among what could not be read, or in a file that
- * cannot be parsed.
+ * Says that the object was not found, with possible causes: it may be among what could not be read (`gaps`), or in a
+ * file that cannot be parsed.
  */
 function formatMissing(overview: Overview, subject: CommandSubject): string {
   const unreadable = overview.problems.filter(({ severity, location, object }) =>

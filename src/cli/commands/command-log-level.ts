@@ -5,7 +5,7 @@ import {
   maxLogLevelSeconds,
   type LogLevelResponse,
   type LogLevelRequest,
-} from '../process/log-level-switch.ts';
+} from '../process/log-level-socket.ts';
 import { logLevels } from '../flags/log-flags.ts';
 
 /** The default control socket directories of the chart's controller and of a director. */
@@ -68,6 +68,7 @@ async function runLogLevelCommand(input: CommandInput, io: CommandIo): Promise<n
     io.err(`lvs-operator log-level: ${file}: ${response.problem}.\n`);
     return 1;
   }
+  // `started` is the level with which the process was started.
   const { level, started } = response;
   const until = request.seconds === undefined ? '' : ` for ${request.seconds} s, then ${started}`;
   io.out(`${level}${until}\n`);

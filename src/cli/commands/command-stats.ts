@@ -10,7 +10,7 @@ import {
 } from '../command.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { askConnections, askStats } from '../process/ask-stats.ts';
-import { untilOutputCloses } from '../process/reader-gone.ts';
+import { untilOutputCloses } from '../process/output-closed.ts';
 import { kindOf, splitSubject } from '../flags/subject.ts';
 
 const details: Readonly<Record<string, StatsQuery['detail']>> = {
@@ -70,18 +70,20 @@ Exit status: 1 if the director does not respond.`,
 
 function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
   const detail = details[requireOneOf(input, 'detail', Object.keys(details))] ?? 'Services';
-  const focus = input.positionals.flatMap((word) => keysOf(word, requireString(input, 'namespace')));
+  const virtualServiceKeys = input.positionals.flatMap((word) =>
+    keysOf(word, requireString(input, 'namespace')),
+  );
   const isStream = input.strings['interval'] !== undefined;
   const intervalMs = isStream ? 1000 * readNumber(input, 'interval', 0.1, 3600) : 0;
   const count = isStream ? readNumber(input, 'count', 1, 1_000_000) : 1;
   const stdin = input.booleans['until-stdin-ends'] === true ? process.stdin : undefined;
-  const [folder, search] = [requireString(input, 'state-dir'), input.strings['connections']];
+  const [folder, connectionQuery] = [requireString(input, 'state-dir'), input.strings['connections']];
   const printPart = (part: string): void => io.out(part);
   return untilOutputCloses(async (signal) => {
     for (let printed = 1; ; printed++) {
-      const response = await (search === undefined
-        ? askStats(folder, { detail, focus }, printPart)
-        : askConnections(folder, search, printPart));
+      const response = await (connectionQuery === undefined
+        ? askStats(folder, { detail, focus: virtualServiceKeys }, printPart)
+        : askConnections(folder, connectionQuery, printPart));
       if (!('line' in response)) {
         io.err(`lvs-operator stats: the director gives no figures: ${response.cause}.\n`);
         return 1;

@@ -4,7 +4,7 @@ import { formatCount, formatErrorForUser, formatTime, LvsError } from '#base';
 import { Bundle, collectCluster, collectHost } from '#support-bundle';
 import type { Command, CommandInput, CommandIo } from '../command.ts';
 import { configFlag } from '../flags/common-flags.ts';
-import { findPackaged } from '../flags/packaged-paths.ts';
+import { findPackagedPath } from '../flags/packaged-paths.ts';
 import { chooseTarget, viewFlags } from '../flags/view-flags.ts';
 import { openHostSource } from '../overview/host-source.ts';
 import { openCluster } from '../overview/open-source.ts';
@@ -73,7 +73,7 @@ async function collect(input: CommandInput, io: CommandIo): Promise<Bundle> {
     }));
     await bundle.add('overview.json', () => source.read({ namespace, detail: 'RealServers' }));
     if (target.kind === 'host') {
-      const packaged = { config: findPackaged('config'), manifests: findPackaged('manifests') };
+      const packaged = { config: findPackagedPath('config'), manifests: findPackagedPath('manifests') };
       await collectHost(bundle, target.stateDirectory, { named: input.strings, packaged });
     } else {
       const ownNamespaces = ['director-namespace', 'controller-namespace'].flatMap(

@@ -19,7 +19,7 @@ import { listHostAddresses } from '../process/host-addresses.ts';
 import { readListen, switchPort } from '../flags/listen-flag.ts';
 import { logFlags } from '../flags/log-flags.ts';
 import { openAccessLog, openLog } from '../process/logger.ts';
-import { divideFiles, findLowFileLimit, fitConnections } from '../process/connection-limit.ts';
+import { divideFileLimit, findLowFileLimit, maxConnectionsForMemory } from '../process/connection-limit.ts';
 import { openControlSocket } from '../process/control-socket.ts';
 import { prepareSystemdNotify } from '../process/service-manager.ts';
 import { waitForStop } from '../process/stop-signal.ts';
@@ -214,7 +214,8 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
       uid: process.getuid?.() === 0 ? 65_534 : undefined,
       maxConnections,
       threads,
-      ...divideFiles(maxConnections),
+      // Divides HAProxy's limit of open files among its uses.
+      ...divideFileLimit(maxConnections),
       maxConnectionsOfClient: readNumber(input, 'max-connections-per-client'),
       maxConnectionsOfDirector:
         input.strings['max-connections-per-director'] === undefined
@@ -280,8 +281,8 @@ function readThreads(input: CommandInput): number | undefined {
 /** @returns undefined to let HAProxy accept as many connections as its open file limit allows */
 function readMaxConnections(input: CommandInput, logger: Logger): number | undefined {
   if (input.strings['max-connections'] === undefined) {
-    const fittingMemory = fitConnections();
-    return findLowFileLimit(fittingMemory) === undefined ? fittingMemory : undefined;
+    const maxForMemory = maxConnectionsForMemory();
+    return findLowFileLimit(maxForMemory) === undefined ? maxForMemory : undefined;
   }
   const desired = readNumber(input, 'max-connections');
   // Root can raise the limit of open files, so it is checked only for other users.

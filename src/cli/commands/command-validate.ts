@@ -130,8 +130,10 @@ function formatIngressSummary(ingresses: IngressResults): string {
 
 interface ValidationResult {
   readonly ingresses?: IngressResults;
+  /** Whether manifests that were checked for a host have objects that only work in a cluster. */
   readonly seemsForCluster?: boolean;
   readonly summary: string;
+  /** How many problems of each severity are not listed, because their file has too many. */
   readonly omitted: SeverityCounts;
   readonly problems: readonly {
     readonly where: string;

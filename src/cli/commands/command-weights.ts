@@ -101,11 +101,11 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
   const namespace = subject.namespace ?? readNamespace(input) ?? 'default';
   const asJson = isJson(input);
   const folder = input.strings['control-dir'] ?? input.strings[stateDirFlag.name];
-  // Only the objects of a cluster tell which VirtualService a Gateway or a RealServer means.
-  const isIndirect = subject.kind === 'Gateway' || subject.kind === 'RealServer';
-  if (isIndirect && folder !== undefined)
+  // A Gateway or RealServer stands for its VirtualService, which only the objects of a cluster can tell.
+  const needsLookup = subject.kind === 'Gateway' || subject.kind === 'RealServer';
+  if (needsLookup && folder !== undefined)
     throw new UsageError(`name the VirtualService of this ${subject.kind}`);
-  if (isIndirect) return explainFromStatuses(subject, addresses, input, io);
+  if (needsLookup) return explainFromStatuses(subject, addresses, input, io);
   const response = await askProcess(folder ?? findLocalFolder(input, io), {
     namespace,
     name: subject.name ?? '',
@@ -143,17 +143,17 @@ function readArguments({ positionals }: CommandInput): {
   if (verb !== 'explain' || first === undefined)
     throw new UsageError('name a VirtualService: weights explain NAME');
   const parse = (address: string): string | undefined => tryParseIpAddress(ipOf({ address }));
-  // The API group is cut off, so that a kind of another project counts as a kind here, and `parseSubject` rejects it as
-  // such.
+  // The API group is cut off. A kind of another project with the same name as one of ours then counts as a kind here,
+  // so that `parseSubject` rejects it with a fitting message.
   const isKind = kindOf(first.replace(/\.[^/]*/, '')) !== undefined;
-  const length = isKind && second !== undefined && parse(second) === undefined ? 2 : 1;
+  const subjectWordCount = isKind && second !== undefined && parse(second) === undefined ? 2 : 1;
   return {
     subject: parseSubject(
-      words.slice(0, length),
+      words.slice(0, subjectWordCount),
       ['VirtualService', 'Service', 'Gateway', 'RealServer'],
       'VirtualService',
     ),
-    addresses: words.slice(length).map((word) => parse(word) ?? word),
+    addresses: words.slice(subjectWordCount).map((word) => parse(word) ?? word),
   };
 }
 

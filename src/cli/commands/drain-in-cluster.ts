@@ -1,4 +1,4 @@
-/** `drain` and `undrain` in a cluster, where each is a patch. */
+/** `drain` and `undrain` in a cluster, where both patch an object. */
 import { formatObjectRef } from '#api';
 import { LvsError, objectKey, tryParseIpAddress, type IpAddress } from '#base';
 import { DrainWatch, type DrainTarget } from '#cluster-overview';
@@ -44,6 +44,7 @@ export async function drainInCluster(subject: CommandSubject, drain: ClusterDrai
       effects.flatMap(({ unserved }) => unserved),
       io,
     );
+    // A bypass is a way in which the drained pod still gets new clients.
     for (const bypass of new Set(effects.flatMap(({ bypasses }) => bypasses))) io.err(`Warning: ${bypass}\n`);
     if (signal === undefined) return 0;
     const read = async () => {
@@ -94,6 +95,7 @@ async function patchSubject(subject: CommandSubject, drain: ClusterDrain): Promi
   }
   if (kind === 'Server') {
     const ip = parseServerAddress(name);
+    // `inNamespace` tries the namespace that the command line means, and may fall back to `default`.
     const changed = await inNamespace(subject, drain, (namespace) => patchAddress(ip, namespace, drain));
     if (changed !== undefined) return changed;
     const message = `No RealServer or pod of namespace ${target.namespace ?? 'default'} has the address ${ip}.`;

@@ -18,6 +18,7 @@ export interface LocalDrain {
 
 interface DirectorState {
   readonly conditions: ReadonlyMap<DirectorCondition['type'], DirectorCondition>;
+  /** Whether another director is known that can take over. */
   readonly hasSuccessor: boolean;
   readonly warnings?: readonly string[];
 }

@@ -26,7 +26,11 @@ export function parseServerAddress(address: string): IpAddress {
   throw new UsageError('name one IP address, such as "server 198.51.100.11"');
 }
 
-/** @param waitSignal aborts when the user stops waiting; undefined unless the command waits for the last connection */
+/**
+ * Stores the drain or undrain in the state directory, and waits until the director has applied it.
+ * @param waitSignal aborts when the user stops waiting; undefined unless the command waits for the last connection
+ * @returns the exit status
+ */
 export async function drainServerOnHost(
   { ip, isDrain, io }: ServerDrain,
   stateDirectory: string,
@@ -47,7 +51,7 @@ export async function drainServerOnHost(
     throw failure(`The drain cannot be stored: ${formatErrorForUser(cause)}.`, 'Run it as root.');
   }
   const hasState = async (...states: readonly RealServerOverview['state'][]): Promise<boolean> =>
-    listRows(await read(), ip).some(({ state }) => states.includes(state));
+    listServersWithIp(await read(), ip).some(({ state }) => states.includes(state));
   const signal = waitSignal ?? new AbortController().signal;
   for (let attempt = 0; isDrain && (await hasState('Serving')); attempt++) {
     if (attempt === maxAttempts || signal.aborted)
@@ -56,10 +60,11 @@ export async function drainServerOnHost(
   }
   io.out(describeDrainResult(`Server ${ip}`, isDrain));
   if (isDrain) warnOfUnserved(findUnserved(ip, before, await read()), io);
+  // In the overview of a host, the first director is this one.
   const peers = before.directors.slice(1).map(({ name, address = name }) => address);
   if (peers.length > 0) io.out(`This applies to this host only. Run the same on ${peers.join(', ')}.\n`);
   if (waitSignal === undefined) return 0;
-  const deadlines = listRows(await read(), ip).flatMap(({ drain }) => drain?.deadline ?? []);
+  const deadlines = listServersWithIp(await read(), ip).flatMap(({ drain }) => drain?.deadline ?? []);
   const latest = deadlines.toSorted().at(-1);
   if (latest !== undefined) io.err(`Waiting for its connections to end, until ${latest} at the latest.\n`);
   while (await hasState('Serving', 'Draining')) {
@@ -92,7 +97,8 @@ function requireDrainable(overview: Overview, { ip, isDrain }: Omit<ServerDrain,
       `No command has drained ${ip} on this host.`,
       'Check "state" and "drainedAddresses" in its RealServer.',
     );
-  if (listRows(overview, ip).length > 0) return;
+  if (listServersWithIp(overview, ip).length > 0) return;
+  // A gap notes something that could not be read, which may be why no server was found.
   const [gap] = overview.gaps;
   throw gap === undefined
     ? failure(
@@ -103,7 +109,10 @@ function requireDrainable(overview: Overview, { ip, isDrain }: Omit<ServerDrain,
 }
 
 /** Lists the real servers with this address. Sorry servers, which belong to a VirtualService itself, are left out. */
-function listRows({ services }: Pick<Overview, 'services'>, ip: IpAddress): readonly RealServerOverview[] {
+function listServersWithIp(
+  { services }: Pick<Overview, 'services'>,
+  ip: IpAddress,
+): readonly RealServerOverview[] {
   return services
     .flatMap(({ realServers = [] }) => realServers)
     .filter((row) => row.object?.kind !== 'VirtualService' && ipOf(row) === ip);
@@ -125,7 +134,7 @@ function findUnserved(ip: IpAddress, before: Overview, after: Overview): readonl
   if (after.gaps.some(({ subject }) => subject === 'live figures')) return [];
   return before.services.flatMap((service) => {
     const unservedKeys = new Set(
-      listRows({ services: [service] }, ip)
+      listServersWithIp({ services: [service] }, ip)
         .map(serviceKeyOf)
         .filter((key) => !served.has(key)),
     );

@@ -13,7 +13,10 @@ import { isKubeError, type KubeObject } from '#kube';
 export const noSuccessorWarning =
   'No other director is known to take over, so new clients may be rejected until the undrain.\n';
 
-/** This note goes to stdout, because scripts take any text on stderr as a reason to stop. */
+/**
+ * The note that a drained director also refuses its own host. It goes to stdout, because scripts take any text on
+ * stderr as a reason to stop.
+ */
 export const ownHostNote =
   'It also refuses the connections of its own host to VIPs.\n"lvs-operator drain --help" has a way around that.\n';
 
@@ -39,7 +42,7 @@ export async function warnBeforeDrain(
   const others = directors.filter((other) => other !== director && canServe(other));
   if (others.length === 0) return noSuccessorWarning;
   const alreadyUnserved = listUnserved(director);
-  const [ownExcluded = [], first = [], ...rest] = [director, ...others].map(listExcluded);
+  const [ownExcluded = [], first = [], ...rest] = [director, ...others].map(listExcludedVips);
   const excludedWarnings = first
     .filter((ip) => !ownExcluded.includes(ip) && rest.every((list) => list.includes(ip)))
     .map(
@@ -81,7 +84,8 @@ function listUnserved({ status }: KubeObject): ReadonlyMap<string, string> {
   return new Map([...down, ...refused].map(({ object, reason }) => [object, reason]));
 }
 
-function listExcluded({ status }: KubeObject): readonly string[] {
+/** Lists the VIPs that a director may not hold, because the `allowedNodes` of their pool exclude it. */
+function listExcludedVips({ status }: KubeObject): readonly string[] {
   const { addressRoles } = readDirectorStatus({ status: status as Readonly<Record<string, unknown>> });
   return addressRoles.flatMap(({ ip, role }) => (role === 'Excluded' ? ip : []));
 }

@@ -8,12 +8,12 @@ const maxServices = 200;
  * Warns if other ports or VIPs lead to the same NAT server as this service. Directors do not report that, because it is
  * common.
  */
-export async function adviseOnService(
+export async function warnOfSharedServers(
   service: ServiceOverview,
   { services }: Overview,
   source: OverviewSource,
 ): Promise<readonly ReportedProblem[]> {
-  const ownEntries = listEntries(service);
+  const ownEntries = listNatEntries(service);
   if (ownEntries.length === 0) return [];
   const { object } = service;
   const isOther = (candidate: ServiceOverview): boolean =>
@@ -23,13 +23,14 @@ export async function adviseOnService(
     services.some(isOther) && services.length <= maxServices
       ? await source.read(query).catch(() => undefined)
       : undefined;
-  const others = namespaceOverview?.services.filter(isOther).flatMap(listEntries) ?? [];
+  const others = namespaceOverview?.services.filter(isOther).flatMap(listNatEntries) ?? [];
   return listSharedServerWarnings([...ownEntries, ...others])
     .filter(({ owner }) => owner === object)
     .map(({ reason, message }) => ({ severity: 'warning', reason, message, object, service: object }));
 }
 
-function listEntries({
+/** Lists each pair of a virtual address (VIP and port) and a NAT real server of a service. */
+function listNatEntries({
   object: owner,
   realServers = [],
   addresses,
@@ -42,7 +43,8 @@ function listEntries({
     const [, protocol] = /^(TCP|UDP|SCTP) /.exec(ipvsService) ?? [];
     if (protocol !== undefined)
       return { owner, virtual: ipvsService, server: address, socket: `${protocol} ${address}` };
-    // A service by firewall mark stands for all ports of its family's VIPs, and keeps the port.
+    // A service by firewall mark stands for all ports of the VIPs in the server's IP family. Its servers get the port
+    // that the client has used.
     const isIpv6 = address.startsWith('[');
     return addresses
       .filter(({ ip }) => ip.includes(':') === isIpv6)

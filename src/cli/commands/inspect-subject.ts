@@ -137,7 +137,10 @@ function describeHostRoute(route: RouteOverview, services: readonly ServiceOverv
   return { ...route, state, reason, message, parents };
 }
 
-/** From files, the listeners of a Gateway are ports of the VirtualService of the same name. */
+/**
+ * On a standalone host there are no Gateway objects. The listeners of a Gateway are the ports of the VirtualService of
+ * the same name.
+ */
 function findHostGateway(overview: Overview, ref: ObjectRef): ServiceOverview | undefined {
   if (overview.source.kind !== 'Host' || ref.kind !== 'Gateway') return undefined;
   const service = findService(overview, { ...ref, kind: 'VirtualService' });
@@ -190,20 +193,22 @@ function narrowToDirector(overview: Overview, director: DirectorOverview): Overv
 }
 
 /** Lists the routes, the Ingresses and, if they were asked for, the ListenerSets. */
-export function listAttached({ services, listenerSets = [] }: Overview): readonly ObjectRef[] {
+export function listGatewayAttachments({ services, listenerSets = [] }: Overview): readonly ObjectRef[] {
   const all = [...listenerSets, ...services.flatMap(({ routes = [] }) => routes)].map(({ object }) => object);
   return [...new Map(all.map((object) => [formatObjectRef(object), object])).values()];
 }
 
-function listSimilar(overview: Overview, kind: string): readonly ObjectRef[] {
+function listObjectsOfKind(overview: Overview, kind: string): readonly ObjectRef[] {
   if (kind === 'Director') return overview.directors.map(({ name }) => ({ kind, name }));
   if (kind === 'AddressPool') return overview.pools.map(({ name }) => ({ kind, name }));
-  return isAttachedKind(kind) ? listAttached(overview) : overview.services.map(({ object }) => object);
+  return isAttachedKind(kind)
+    ? listGatewayAttachments(overview)
+    : overview.services.map(({ object }) => object);
 }
 
 /** Says that the subject was not found, and names what the user may have meant. */
 export function describeMissing(overview: Overview, { kind, namespace, name }: CommandSubject): string {
-  const known = listSimilar(overview, kind);
+  const known = listObjectsOfKind(overview, kind);
   const list = (refs: readonly ObjectRef[]): string =>
     refs
       .slice(0, 5)
@@ -213,10 +218,12 @@ export function describeMissing(overview: Overview, { kind, namespace, name }: C
       )
       .join(', ') + (refs.length > 5 ? ', …' : '');
   const plural = kind === 'Ingress' ? 'Ingresses' : `${kind}s`;
-  const isHidden = overview.gaps.some(
+  // The `gaps` of the overview name what could not be read.
+  const isUnreadable = overview.gaps.some(
     ({ subject, reason }) => subject === plural && reason !== 'Truncated' && reason !== 'Unsupported',
   );
-  if (isHidden) return `${plural} cannot be read.${known.length === 0 ? '' : ` These can: ${list(known)}.`}`;
+  if (isUnreadable)
+    return `${plural} cannot be read.${known.length === 0 ? '' : ` These can: ${list(known)}.`}`;
   if (name === undefined) return known.length === 0 ? 'There is no director.' : `Name one of ${list(known)}.`;
   if (['RealServer', 'Pod', 'Server'].includes(kind))
     return `${kind} "${name}" was not found in any service of the namespace ${namespace}.`;

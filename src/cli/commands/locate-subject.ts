@@ -1,11 +1,11 @@
-/** Finds the namespace and kind of the object that a user has named for `inspect`. */
+/** Finds the namespace and kind of the subject: the object that a user has named for `inspect`. */
 import { nearestWord } from '#api';
 import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '#overview';
 import { UsageError, type CommandIo } from '../command.ts';
 import { inNamespace } from '../flags/find-namespace.ts';
 import { kindWords, type CommandSubject } from '../flags/subject.ts';
 import type { OpenedSource } from '../overview/open-source.ts';
-import { findSubject, listAttached } from './inspect-subject.ts';
+import { findSubject, listGatewayAttachments } from './inspect-subject.ts';
 
 /** Stands for a Service, Gateway or VirtualService in a name without a kind. */
 export const anyService = 'service';
@@ -54,12 +54,13 @@ function listMatches(overview: Overview, subject: CommandSubject): readonly Comm
             : realServers?.some(isSubject),
         )
         .map(({ object }) => object),
-      // A RealServer without endpoints has no rows, and one without a service stands for itself.
+      // A RealServer without endpoints is not among the real servers of any service, so it is found by its problems.
+      // One that belongs to no service is returned itself.
       ...problems.flatMap(({ object, service }) => (isSubject({ object }) ? (service ?? object ?? []) : [])),
     ];
     return owners.map((owner) => ({ namespace, ...owner }));
   }
-  const objects = [...services.map(({ object }) => object), ...listAttached(overview)];
+  const objects = [...services.map(({ object }) => object), ...listGatewayAttachments(overview)];
   return (namespace === undefined ? [...new Set(objects.map((object) => object.namespace))] : [namespace])
     .map((objectNamespace) => ({ ...subject, namespace: objectNamespace }))
     .filter((candidate) => findSubject(overview, candidate) !== undefined);
@@ -75,8 +76,8 @@ function chooseOne(matches: readonly CommandSubject[]): CommandSubject | undefin
 }
 
 /**
- * Throws for a name that is probably a mistyped or lone kind: `gatway/web` was parsed as a namespace and a name, and
- * `gateway` as a name.
+ * Throws for a name that is probably a mistyped kind, or a kind without a name: `gatway/web` was parsed as a namespace
+ * and a name, and `gateway` as a name.
  */
 function rejectMisspeltKind({ namespace, name = '' }: CommandSubject): void {
   const words = Object.values(kindWords).flat();

@@ -14,7 +14,7 @@ import { withYamlParser } from '../flags/cluster-flags.ts';
 import { directorPort, readListen } from '../flags/listen-flag.ts';
 import { handleDrainRequest } from '../process/drain-requests.ts';
 import { openLog } from '../process/logger.ts';
-import { openLogLevelSwitch } from '../process/log-level-switch.ts';
+import { openLogLevelSocket } from '../process/log-level-socket.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { prepareSystemdNotify } from '../process/service-manager.ts';
 import { deliverStopHooks } from '../process/stop-hook-process.ts';
@@ -34,6 +34,10 @@ const startupMs = 10_000;
 /** What the command has done before this code was loaded. */
 export interface DirectorStartup {
   readonly objectSource: ObjectSource;
+  /**
+   * Identifies the director's object source and configuration. It is saved with the IPVS table, which only a director
+   * with the same origin restores.
+   */
   readonly origin: string;
   readonly restored: RestoredTable;
   /** Resolves with the signal that stops the process. */
@@ -75,7 +79,7 @@ export async function serveAsDirector(
     restoredVips: await finishRestoring(restored, logger),
   };
   let running: RunningDirector | undefined = undefined;
-  const logLevelSwitch = await openLogLevelSwitch(
+  const controlSocket = await openLogLevelSocket(
     stateDirectory,
     log,
     systemTimers,
@@ -94,21 +98,21 @@ export async function serveAsDirector(
   // The heap flags change only now, because the code caches of Node.js and of our own modules are valid only for V8's
   // default flags.
   sizeHeapFor('director');
-  const cancelReturn = systemTimers.after(startupMs, returnFreedMemory);
+  const cancelMemoryRelease = systemTimers.after(startupMs, returnFreedMemory);
   process.on('SIGHUP', () => director.reload());
   reportReady();
   const signal = await stopped;
-  cancelReturn();
+  cancelMemoryRelease();
   const onStop = input.strings['on-stop'];
   logger.info('stopping', { signal, onStop });
   await director.stop();
-  await logLevelSwitch.close();
+  await controlSocket.close();
   if (onStop === 'keep') return 0;
   const isGone = await cleanUp({ ...options, isDryRun: false, report: (step) => logger.info(step) });
   return isGone ? 0 : 1;
 }
 
-/** Standard input and pipes can be read only once. */
+/** Returns the path if the file can be read again for a reload. Standard input and pipes can be read only once. */
 function findRereadable(path: string | undefined): string | undefined {
   return path !== undefined && path !== '-' && existsSync(path) && statSync(path).isFile() ? path : undefined;
 }

@@ -15,7 +15,7 @@ import { ageOfStatus, isRunning } from '../overview/status-age.ts';
 import { systemClock } from '../system-clock.ts';
 
 interface Output {
-  /** The schema version, or undefined for text. */
+  /** The schema version of the JSON output, or undefined for text. */
   readonly json: 1 | 2 | undefined;
   readonly isWide: boolean;
 }
@@ -28,7 +28,9 @@ export async function showHost(
 ): Promise<number> {
   if (namespace !== undefined) throw new UsageError('the status of a host has all namespaces; omit -n');
   const path = join(stateDirectory, 'status.json');
+  // The report is the status file of the L7 switch (HAProxy) on this host.
   const { value: storedReport, problem: switchProblem } = readReport(stateDirectory);
+  // A damaged file is only reported, and stays in place.
   const {
     value: status,
     text = '',

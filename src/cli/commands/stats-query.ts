@@ -11,8 +11,8 @@ export function handleStatsQuery(
   line: string,
   director: Pick<RunningDirector, 'writeStats' | 'writeConnections'> | undefined,
 ): string | AsyncIterable<string> | undefined {
-  const query = readQuery(line);
-  const search = readSearch(line);
+  const query = readStatsQuery(line);
+  const search = readConnectionQuery(line);
   if (query === undefined && search === undefined) return undefined;
   const problem = director === undefined ? 'it is still starting' : 'its node is not a director';
   return (
@@ -30,7 +30,7 @@ export function handleSwitchStatsQuery(
   line: string,
   running: Pick<RunningSwitch, 'describe'>,
 ): AsyncIterable<string> | undefined {
-  const query = readQuery(line);
+  const query = readStatsQuery(line);
   return query && describeSwitch(running, query);
 }
 
@@ -38,13 +38,15 @@ async function* describeSwitch(
   running: Pick<RunningSwitch, 'describe'>,
   query: StatsQuery,
 ): AsyncIterable<string> {
+  // Only the listeners of the Gateways in `query.focus` are described with their servers, unless all real servers are
+  // asked for.
   const listeners = await running.describe(
     (name) => query.detail === 'RealServers' || query.focus.includes(name.split(' ')[1] ?? ''),
   );
   yield JSON.stringify({ schemaVersion: 1, listeners });
 }
 
-function readSearch(line: string): ConnectionQuery | undefined {
+function readConnectionQuery(line: string): ConnectionQuery | undefined {
   try {
     const request: unknown = JSON.parse(line);
     const query: unknown = isRecord(request) ? JSON.parse(String(request['connections'])) : undefined;
@@ -65,7 +67,7 @@ function readSearch(line: string): ConnectionQuery | undefined {
   }
 }
 
-function readQuery(line: string): StatsQuery | undefined {
+function readStatsQuery(line: string): StatsQuery | undefined {
   try {
     const request: unknown = JSON.parse(line);
     const stats = isRecord(request) ? request['stats'] : undefined;

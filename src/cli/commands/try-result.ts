@@ -1,4 +1,6 @@
-/** `import` and `init` check whether this host could serve the manifests that they write. */
+/**
+ * The commands `import` and `init` use this file to check whether this host could serve the manifests that they write.
+ */
 import { existsSync } from 'node:fs';
 import { type } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -53,14 +55,15 @@ export async function tryImport(
       objects.find(({ manifest }) => manifest.kind === kind && manifest.metadata?.name === name) ?? first;
     return changedNote(at, `On this host: ${message}`);
   });
-  const exposure =
+  // A director runs scripts only from a configuration that no untrusted user can change.
+  const writeAccessProblem =
     configuration.scripts && folder !== undefined
       ? findUntrustedWriteAccess(findExistingAncestor(resolve(folder)))
       : undefined;
-  if (exposure === undefined) return notes;
+  if (writeAccessProblem === undefined) return notes;
   return [
     ...notes,
-    changedNote(first.at, `A director refuses a configuration with scripts, because ${exposure}.`),
+    changedNote(first.at, `A director refuses a configuration with scripts, because ${writeAccessProblem}.`),
   ];
 }
 

@@ -10,7 +10,10 @@ export interface WeightsRequest {
 
 export type WeightsResponse =
   | { readonly explanation: WeightsExplanation }
-  /** Of the controllers, only the leader computes weights. */
+  /**
+   * There is no explanation. `isLeading` tells whether a controller is the leader, which alone computes weights.
+   * `isDirector` is set if a standalone director responds.
+   */
   | { readonly isLeading: boolean; readonly isDirector?: true; readonly explanation?: never };
 
 /** @returns the response, or undefined if the line is not a weights query */
@@ -32,6 +35,7 @@ export function handleDirectorWeightsQuery(
   director: RunningDirector | undefined,
 ): string | undefined {
   const key = readKey(line);
+  // Only a director that runs from files has `local`.
   if (key === undefined || director?.local === undefined) return undefined;
   const explanation = director.local.explainWeights(key);
   const response: WeightsResponse =

@@ -1,7 +1,10 @@
 import { readText } from '#runtime';
 import type { CommandInput } from '../command.ts';
 
-/** Serializes the object source and the raw configuration. Equal results identify the same director. */
+/**
+ * Returns a text that identifies a director by its object source and the content of its configuration file. After a
+ * reboot, the saved IPVS table is restored only if this text is unchanged.
+ */
 export function describeOrigin({ strings }: Pick<CommandInput, 'strings'>): string {
   const { manifests, 'node-name': nodeName, config } = strings;
   return JSON.stringify({

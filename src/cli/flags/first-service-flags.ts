@@ -7,16 +7,17 @@ interface Endpoint {
   readonly port: number;
 }
 
-const firstMethods = ['SNAT', 'NAT', 'DR', 'TUN'] as const;
-export type FirstMethod = (typeof firstMethods)[number];
+/** The values of `init --method`. SNAT is NAT with `sourceNAT`. */
+const initMethods = ['SNAT', 'NAT', 'DR', 'TUN'] as const;
+export type InitMethod = (typeof initMethods)[number];
 
-/** The service that `lvs-operator init` writes. */
+/** The service that `lvs-operator init` writes, which is usually the first one of a host. */
 export interface FirstService {
   readonly name: string;
   readonly vip: Endpoint;
   readonly protocol: 'TCP' | 'UDP';
   readonly servers: readonly Endpoint[];
-  readonly method: FirstMethod;
+  readonly method: InitMethod;
   /** Undefined for a check that only connects. */
   readonly httpPath: string | undefined;
   /** The addresses of both directors, or none without failover. */
@@ -53,7 +54,7 @@ export const firstServiceFlags: readonly Flag[] = [
   {
     name: 'method',
     type: 'string',
-    placeholder: firstMethods.join('|'),
+    placeholder: initMethods.join('|'),
     description:
       'Forwarding method. Without the flag, it is SNAT, which works in every network without a change of the servers.',
   },
@@ -78,9 +79,9 @@ export function readFirstService(input: CommandInput, ownAddresses: readonly Own
   if (!/^[a-z\d](?:[a-z\d-]{0,48}[a-z\d])?$/.test(name))
     throw new UsageError('--name must be at most 50 lower-case letters, digits and "-"');
   const { method: methodName = 'SNAT', 'check-path': httpPath, peer } = input.strings;
-  const method = firstMethods.find((known) => known === methodName.toUpperCase());
+  const method = initMethods.find((known) => known === methodName.toUpperCase());
   if (method === undefined)
-    throw new UsageError(`--method must be one of ${firstMethods.join(', ')}, not "${methodName}"`);
+    throw new UsageError(`--method must be one of ${initMethods.join(', ')}, not "${methodName}"`);
   const protocol = input.booleans['udp'] === true ? 'UDP' : 'TCP';
   if (protocol === 'UDP' && httpPath !== undefined)
     throw new UsageError('--check-path does not work with --udp');
@@ -105,7 +106,7 @@ function readEndpoint(text: string, defaultPort?: number): Endpoint {
   return { ip, port };
 }
 
-/** Sorted, so that both directors get the same file. */
+/** Returns the addresses of this host and of `--peer`. They are sorted, so that both directors get the same file. */
 function listDirectors(text: string, ownAddresses: readonly OwnAddress[]): readonly IpAddress[] {
   const peer = tryParseIpAddress(text);
   if (peer === undefined) throw new UsageError(`--peer must be an address, not "${text}"`);
@@ -127,8 +128,9 @@ function findAddressProblem(
     .find(([ip]) => used.includes(ip));
   if (subnetBoundary !== undefined)
     return `${subnetBoundary.join(' ')}; choose an address that a host can have`;
-  const other = servers.find(({ ip }) => ipFamily(ip) !== ipFamily(vip.ip));
-  if (other !== undefined) return `${other.ip} must be an ${ipFamily(vip.ip)} address, as the VIP is`;
+  const otherFamilyServer = servers.find(({ ip }) => ipFamily(ip) !== ipFamily(vip.ip));
+  if (otherFamilyServer !== undefined)
+    return `${otherFamilyServer.ip} must be an ${ipFamily(vip.ip)} address, as the VIP is`;
   const offLink = servers.find(({ ip }) => findAddressInSubnet(ip, ownAddresses) === undefined);
   if (method === 'DR' && offLink !== undefined)
     return `DR needs the servers in a subnet of this host, and ${offLink.ip} is not; use --method TUN or SNAT`;

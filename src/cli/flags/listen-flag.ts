@@ -6,7 +6,11 @@ export const directorPort = 9441;
 export const controllerPort = 9440;
 export const switchPort = 9442;
 
-/** @returns undefined for `off` @throws UsageError */
+/**
+ * Reads `--listen`.
+ * @returns undefined for `off`
+ * @throws UsageError
+ */
 export function readListen(input: CommandInput, defaultAddress: string): ListenAddress | undefined {
   try {
     return parseListenAddress(input.strings['listen'] ?? defaultAddress);

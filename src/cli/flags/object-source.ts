@@ -9,9 +9,11 @@ export type ObjectSource =
   | {
       readonly kind: 'cluster';
       readonly nodeName: string;
+      /** The Secret with the key that authenticates the messages between directors. */
       readonly peerSecret?: { readonly namespace: string; readonly name: string };
       readonly credentials: {
         readonly kubeconfig?: KubeconfigOptions;
+        /** The address of the API server, as a pod gets it in its environment. */
         readonly service?: { readonly host: string; readonly port: string };
       };
     };

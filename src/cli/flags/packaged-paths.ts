@@ -9,13 +9,13 @@ export const packagedPaths = {
   manifests: `${packagedFolder}/manifests`,
 } as const;
 
-/** Returns the path of the package, if this host has it. */
-export function findPackaged(flag: keyof typeof packagedPaths): string | undefined {
+/** Returns the path that the Debian package uses for this flag, if it exists on this host. */
+export function findPackagedPath(flag: keyof typeof packagedPaths): string | undefined {
   return existsSync(packagedPaths[flag]) ? packagedPaths[flag] : undefined;
 }
 
 /** If a command line names no manifests and no node, adds the paths of the package's manifests and configuration. */
-export function withPackagedPaths(input: CommandInput, find = findPackaged): CommandInput {
+export function withPackagedPaths(input: CommandInput, find = findPackagedPath): CommandInput {
   const { strings, positionals } = input;
   const isNamed = positionals.length > 0 || 'manifests' in strings || 'node-name' in strings;
   const manifests = isNamed ? undefined : find('manifests');

@@ -21,7 +21,7 @@ const settingHelp: Readonly<Record<keyof PrometheusSettings, readonly [placehold
   };
 
 const flagOf = (setting: string): string => `prometheus-${setting.replace(/[A-Z]/, '-$&').toLowerCase()}`;
-const nameOf = (setting: string): string => `--${flagOf(setting)}`;
+const formatFlagName = (setting: string): string => `--${flagOf(setting)}`;
 
 export const prometheusFlags: readonly Flag[] = Object.entries(settingHelp).map(
   ([setting, [placeholder, description]]) => ({
@@ -42,7 +42,7 @@ export function readPrometheus({ strings }: CommandInput): PrometheusOptions | u
   const given = Object.keys(settingHelp).filter((setting) => strings[flagOf(setting)] !== undefined);
   if (given[0] === undefined) return undefined;
   const text = strings['prometheus-url'];
-  if (text === undefined) throw new UsageError(`${nameOf(given[0])} needs --prometheus-url`);
+  if (text === undefined) throw new UsageError(`${formatFlagName(given[0])} needs --prometheus-url`);
   // No message quotes the URL, because a wrong one may hold a credential.
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || !/^https?:$/.test(url.protocol) || url.search !== '' || url.hash !== '')
@@ -57,10 +57,10 @@ export function readPrometheus({ strings }: CommandInput): PrometheusOptions | u
     ...Object.fromEntries(given.map((setting) => [setting, strings[flagOf(setting)]])),
     url: text,
   };
-  const mistake = findPrometheusMistake(settings, nameOf);
-  if (mistake !== undefined) throw new UsageError(`${nameOf(mistake[0])} ${mistake[1]}`);
+  const mistake = findPrometheusMistake(settings, formatFlagName);
+  if (mistake !== undefined) throw new UsageError(`${formatFlagName(mistake[0])} ${mistake[1]}`);
   if (settings.caFile !== undefined) requireCaFile(settings.caFile);
-  return { ...settings, nameOf };
+  return { ...settings, nameOf: formatFlagName };
 }
 
 function requireCaFile(file: string): void {

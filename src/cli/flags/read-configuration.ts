@@ -21,17 +21,18 @@ export function readConfiguration(path: string | undefined): DirectorConfigurati
 export function readProtectedConfiguration(path: string | undefined): DirectorConfiguration {
   const configuration = readConfiguration(path);
   const isFile = path !== undefined && path !== '-';
-  const exposure =
+  const writeAccessProblem =
     isFile && configuration.scripts !== undefined ? findUntrustedWriteAccess(resolve(path)) : undefined;
-  if (exposure === undefined) return configuration;
-  throw new LvsError('LVS_CONFIG_INVALID', `${path} declares scripts, and ${exposure}.`, {
+  if (writeAccessProblem === undefined) return configuration;
+  throw new LvsError('LVS_CONFIG_INVALID', `${path} declares scripts, and ${writeAccessProblem}.`, {
     hint: 'Make root its owner, and the only one who can write it and its folders.',
   });
 }
 
 /**
- * Returns the file with this host's settings, for manifests that are checked without --config, and says so. A file
- * without settings does not count: such a host may only check the manifests of others.
+ * Returns the file with this host's settings, for manifests that are checked without --config, and tells the user that
+ * it applies. A file with only the defaults is ignored, because such a host may merely check the manifests of other
+ * hosts.
  */
 export function findHostConfiguration(
   io: Pick<CommandIo, 'err'>,

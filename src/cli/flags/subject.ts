@@ -28,7 +28,7 @@ export const kindWords: Readonly<Record<string, readonly string[]>> = {
   Server: ['server'],
 };
 
-const withoutNamespace: ReadonlySet<string> = new Set(['Director', 'AddressPool', 'Node', 'Server']);
+const clusterScopedKinds: ReadonlySet<string> = new Set(['Director', 'AddressPool', 'Node', 'Server']);
 
 /**
  * The object that a command acts on. `name` may be absent only for a director, and then means the only director, or the
@@ -40,7 +40,10 @@ export interface CommandSubject {
   readonly name: string | undefined;
 }
 
-/** As in kubectl, a kind may be followed by a version, and by its API group or the start of that. */
+/**
+ * Returns the kind that a word stands for. As in kubectl, the word may be followed by a version, and by its API group
+ * or the start of that.
+ */
 export function kindOf(word: string): string | undefined {
   const [kindWord = '', ...rest] = word.toLowerCase().split('.');
   const group = rest.join('.').replace(/^v\d\w*\.?/, '');
@@ -94,12 +97,15 @@ export function parseSubject(
     throw new UsageError(`${JSON.stringify(word)} is not one of ${choice}`);
   if (names.includes('') || (names.length === 0 && kind !== 'Director'))
     throw new UsageError(`the name of the ${kind} is missing`);
-  if (positionals.length > 2 || names.length > (withoutNamespace.has(kind) ? 1 : 2))
+  if (positionals.length > 2 || names.length > (clusterScopedKinds.has(kind) ? 1 : 2))
     throw new UsageError('name only one object');
   return { kind, namespace: checkNamespace(names.at(-2)), name: names.at(-1) };
 }
 
-/** As in kubectl, an empty namespace is none. @throws UsageError */
+/**
+ * Validates the name of a namespace. As in kubectl, an empty name means none.
+ * @throws UsageError
+ */
 export function checkNamespace(name = ''): string | undefined {
   if (name === '') return undefined;
   if (/^[a-z\d](?:[a-z\d-]{0,61}[a-z\d])?$/.test(name)) return name;

@@ -65,7 +65,7 @@ export interface ClusterTarget {
   readonly connection: ClusterConnection;
   /** Undefined with the ServiceAccount of a pod. */
   readonly context: string | undefined;
-  /** That of -n, or else of the context unless it is `default`. Undefined with -A. */
+  /** The namespace of -n, or else that of the kubeconfig context unless it is `default`. Undefined with -A. */
   readonly namespace: string | undefined;
   /** Whether `namespace` is that of the context. */
   readonly isContextNamespace: boolean;
@@ -86,11 +86,15 @@ export async function chooseTarget(
 ): Promise<ViewTarget> {
   const host = findHost(input, io, defaultDirectory);
   if (host !== undefined) return host;
-  if (!hasCluster(input, io)) throw nothingToShow(isClusterNamed(input, io) ? undefined : defaultDirectory);
+  if (!hasCluster(input, io))
+    throw nothingToShowError(isClusterNamed(input, io) ? undefined : defaultDirectory);
   return chooseCluster(input, io, 'On a director, name its --state-dir.');
 }
 
-/** @returns undefined if the command line means a cluster. @throws UsageError */
+/**
+ * Returns this host as the target, or undefined if the command line means a cluster.
+ * @throws UsageError
+ */
 export function findHost(
   input: CommandInput,
   io: CommandIo,
@@ -112,7 +116,7 @@ export function hasCluster(input: CommandInput, io: CommandIo): boolean {
   return isInPod || findKubeconfig(input, io) !== undefined;
 }
 
-/** @param withoutCluster what to do on a host that has no cluster */
+/** @param withoutCluster the hint for the error if there is no cluster: what the user can do on a host instead */
 export async function chooseCluster(
   input: CommandInput,
   io: CommandIo,
@@ -157,7 +161,7 @@ function hasStatusFile(stateDirectory: string): boolean {
   });
 }
 
-function nothingToShow(stateDirectory: string | undefined): LvsError {
+function nothingToShowError(stateDirectory: string | undefined): LvsError {
   const host =
     stateDirectory === undefined ? 'There is' : `There is no status file in ${stateDirectory}, and`;
   return new LvsError('LVS_KUBE_CONFIG', `${host} no kubeconfig in KUBECONFIG or ~/.kube/config.`, {

@@ -1,13 +1,13 @@
-/** The files and the advice of `init`. */
+/** Formats the files and the advice of `init`. */
 import { ipBits, ipFamily } from '#base';
 import {
   findAddressInSubnet,
-  type FirstMethod,
+  type InitMethod,
   type FirstService,
   type OwnAddress,
 } from '../flags/first-service-flags.ts';
 
-const forwardings: Readonly<Record<FirstMethod, readonly string[]>> = {
+const forwardingLines: Readonly<Record<InitMethod, readonly string[]>> = {
   SNAT: [
     '# The servers need no change, and see the director as their client.',
     "# To keep the client's address, use the method DR, or NAT without sourceNAT.",
@@ -37,7 +37,7 @@ export function formatManifests(service: FirstService): string {
       `ports: [{ port: ${vip.port}, protocol: ${protocol} }]`,
       '# The servers take turns. For long-lived connections, as of databases, WebSockets or MQTT, write: wlc',
       'scheduler: wrr',
-      ...forwardings[method],
+      ...forwardingLines[method],
       ...formatCheck(service),
     ]),
     ...byPort.map(([port, portServers]) =>

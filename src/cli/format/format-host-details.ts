@@ -2,7 +2,10 @@ import { formatCount, objectKey } from '#base';
 import type { DirectorStatus } from '#director';
 import { formatDuration, formatTable, wrap } from './screen.ts';
 
-/** How fresh a status is. It is `old` if the director has not confirmed it for `sinceMs`. */
+/**
+ * How fresh a director's status file is. It is `ended` if the process has exited, and `old` if the director has not
+ * confirmed it for `sinceMs`.
+ */
 export type StatusAge =
   | { readonly kind: 'current' }
   | { readonly kind: 'ended' }
@@ -28,7 +31,7 @@ export function describeAge({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge
 
 /**
  * Formats what the status file has beyond the overview: services that no client or probe has yet shown to work, weights
- * and drains, and on request the internals.
+ * and drains, and with `isWide` the internals.
  * @param nowMs milliseconds since 1970, by the same clock as the status
  */
 export function formatHostDetails(
@@ -70,14 +73,14 @@ function formatUnproven({ virtualServices }: DirectorStatus): string {
   );
 }
 
-const shownWeights = 12;
+const maxShownWeights = 12;
 
 /** Formats weights that follow the load, with the reason. */
 function formatWeights({ object, weights }: DirectorStatus['virtualServices'][number]): string {
   if (weights === undefined) return '';
   const { policy, reason, message, servers, count } = weights;
   const shown = servers
-    .slice(0, shownWeights)
+    .slice(0, maxShownWeights)
     .map(({ address, effectiveWeight }) => `${address}=${effectiveWeight}`);
   return (
     [

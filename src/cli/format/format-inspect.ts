@@ -42,9 +42,15 @@ export interface InspectView {
 /** How many entries of each list fit on a screen. */
 const maxEntries = { problems: 4, directors: 6, servers: 10, services: 10, routes: 5, events: 5 } as const;
 
+/**
+ * Formats a service for `inspect`. `countsSwitches` is `Only` if all its real servers are pods of the L7 switch
+ * (HAProxy). `describeServingProof` says what has shown that the service works, such as client traffic.
+ */
 export function formatService(service: ServiceOverview, view: InspectView): string {
   const { requested, addresses, ports, counts, traffic, location, object, virtualServices } = service;
-  const granted = addresses.map(({ ip, pool }) => (pool === undefined ? ip : `${ip} (pool ${pool})`));
+  const grantedAddresses = addresses.map(({ ip, pool }) =>
+    pool === undefined ? ip : `${ip} (pool ${pool})`,
+  );
   const forwarding = new Set(
     service.realServers?.flatMap((row) => describeForwarding(row.forwarding, service) ?? []),
   );
@@ -54,7 +60,7 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
     formatProblems(view),
     formatFields([
       ['Requested', requested && joinParts(requested.addresses, requested.ports)],
-      ['Granted', granted.length === 0 ? 'no address' : joinParts(granted, ports)],
+      ['Granted', grantedAddresses.length === 0 ? 'no address' : joinParts(grantedAddresses, ports)],
       ['Clients', requested?.sourceRanges?.join(', ')],
       ['If down', requested?.whenUnavailable],
       ['Balancing', joinParts([service.scheduler ?? '', ...forwarding].filter((word) => word !== ''))],
@@ -75,7 +81,7 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
     formatBackends(service.routes ?? [], view),
     formatServers(service, view),
     formatEvents(view),
-    formatGaps(view),
+    formatMissingParts(view),
   ]);
 }
 
@@ -96,7 +102,7 @@ export function formatRoute(route: RouteOverview, view: InspectView): string {
     formatBackends([route], view),
     formatServers({ realServers }, view),
     formatEvents(view),
-    formatGaps(view),
+    formatMissingParts(view),
   ]);
 }
 
@@ -107,7 +113,7 @@ export function formatListenerSet(set: ListenerSetOverview, view: InspectView): 
     formatFields([['Attached to', set.gateway && formatObjectRef(set.gateway)]]),
     formatListeners(set, view),
     formatRoutes(set, view),
-    formatGaps(view),
+    formatMissingParts(view),
   ]);
 }
 
@@ -132,15 +138,16 @@ export function formatPool(pool: PoolOverview, view: InspectView): string {
     ]),
     formatTable(['VIP', 'SERVICE', 'STATE'], shown) + rest,
     formatEvents(view),
-    formatGaps(view),
+    formatMissingParts(view),
   ]);
 }
 
 export function formatDirector(director: DirectorOverview, view: InspectView): string {
   const { name, role, addresses, version, kernelRelease, startedAt, counts, traffic, conditions } = director;
+  // The condition Owner says whether the director is the VRRP master.
   const election = conditions.find(({ type }) => type === 'Owner');
   const drained = conditions.find(({ type }) => type === 'Drained');
-  const held = addresses && cutList(addresses, view.isFull ? Infinity : 8);
+  const heldVips = addresses && cutList(addresses, view.isFull ? Infinity : 8);
   return joinSections([
     formatHead(`Director ${name}`, director, view),
     formatProblems(view),
@@ -156,7 +163,9 @@ export function formatDirector(director: DirectorOverview, view: InspectView): s
       ['Rank', formatRank(director)],
       [
         'Holds',
-        held && (held.shown.join(', ') || 'no VIP') + (held.left > 0 ? ` and ${held.left} more` : ''),
+        heldVips &&
+          (heldVips.shown.join(', ') || 'no VIP') +
+            (heldVips.leftOutCount > 0 ? ` and ${heldVips.leftOutCount} more` : ''),
       ],
       ['Draining', drained?.message],
       [
@@ -170,7 +179,7 @@ export function formatDirector(director: DirectorOverview, view: InspectView): s
     formatBgpSessions(director, view),
     formatServicesOf(name, view),
     formatEvents(view),
-    formatGaps(view),
+    formatMissingParts(view),
   ]);
 }
 
@@ -179,7 +188,7 @@ function formatBgpSessions({ isResponding, bgpSessions = [] }: DirectorOverview,
     const shown = view.isFull ? prefixes : prefixes.slice(0, 8);
     const more = announced > shown.length ? ` and ${announced - shown.length} more` : '';
     return {
-      cells: [peer, address, isResponding ? state : 'Unknown', ageOf(since, view), figure(announced)],
+      cells: [peer, address, isResponding ? state : 'Unknown', ageOf(since, view), formatFigure(announced)],
       note: error ?? shown.join(', ') + more,
     };
   });
@@ -197,7 +206,7 @@ function joinParts(...parts: readonly (readonly string[])[]): string {
     .join('; ');
 }
 
-/** Ages count from the reading, so that the text depends on nothing else. */
+/** Ages count from the time at which the overview was read, so that the text depends on no clock. */
 function ageOf(instant: string, { overview }: InspectView): string {
   return formatDuration(Date.parse(overview.readAt) - Date.parse(instant));
 }
@@ -207,8 +216,8 @@ function limitList<Item>(
   list: keyof typeof maxEntries,
   { isFull }: InspectView,
 ): { readonly shown: readonly Item[]; readonly rest: string } {
-  const { shown, left } = cutList(items, isFull ? Infinity : maxEntries[list]);
-  return { shown, rest: left === 0 ? '' : `\n  … and ${left} more; --full lists all` };
+  const { shown, leftOutCount } = cutList(items, isFull ? Infinity : maxEntries[list]);
+  return { shown, rest: leftOutCount === 0 ? '' : `\n  … and ${leftOutCount} more; --full lists all` };
 }
 
 function formatState({ state, reason }: ExplainedState): string {
@@ -258,9 +267,12 @@ function formatCounts(
 ): string {
   const hasBackup = realServers.some(({ state, reason }) => state === 'Serving' && reason === 'SorryServer');
   if (total === 0) return hasBackup ? 'only the backup, which serves' : 'none';
-  const full = new Set(realServers.flatMap(({ reason, address }) => (reason === 'Full' ? address : []))).size;
+  // A full server has reached its upper threshold of connections.
+  const fullServerCount = new Set(
+    realServers.flatMap(({ reason, address }) => (reason === 'Full' ? address : [])),
+  ).size;
   return [
-    `${serving} of ${total} ${full > 0 ? `are up, ${full} full` : 'get new connections'}`,
+    `${serving} of ${total} ${fullServerCount > 0 ? `are up, ${fullServerCount} full` : 'get new connections'}`,
     ...(failing > 0 ? [`${failing} failing`] : []),
     ...(draining > 0 ? [`${draining} draining`] : []),
     ...(hasBackup ? ['the backup serves'] : []),
@@ -281,7 +293,7 @@ function formatTraffic(traffic: Traffic): string {
   return `${open}, ${formatAmount(connectionsPerSecond)} conn/s; ${rate(bytesInPerSecond)} in, ${rate(bytesOutPerSecond)} out`;
 }
 
-function figure(value: number | undefined): string | undefined {
+function formatFigure(value: number | undefined): string | undefined {
   return value === undefined ? undefined : formatAmount(value);
 }
 
@@ -291,15 +303,21 @@ function formatDirectors(service: ServiceOverview, view: InspectView): string {
   const rows = shown.map((entry): Row => {
     const director = view.overview.directors.find(({ name }) => name === entry.name);
     const message = entry.state === 'Ready' || reported.has(entry.message) ? undefined : entry.message;
-    const held = entry.addresses?.length;
+    const heldVipCount = entry.addresses?.length;
     return {
       cells: [
         entry.name,
         formatState(entry),
         director?.role,
-        held === undefined ? undefined : held === 0 ? 'no' : held < service.addresses.length ? 'some' : 'yes',
-        figure(entry.traffic?.activeConnections),
-        figure(entry.traffic?.connectionsPerSecond),
+        heldVipCount === undefined
+          ? undefined
+          : heldVipCount === 0
+            ? 'no'
+            : heldVipCount < service.addresses.length
+              ? 'some'
+              : 'yes',
+        formatFigure(entry.traffic?.activeConnections),
+        formatFigure(entry.traffic?.connectionsPerSecond),
       ],
       note: [director && formatRank(director), message].filter(Boolean).join('. '),
     };
@@ -315,8 +333,8 @@ function formatListeners({ listeners = [] }: Pick<ServiceOverview, 'listeners'>,
       listener.port,
       listener.hostname,
       formatState(listener),
-      figure(listener.attachedRoutes),
-      figure(listener.openConnections),
+      formatFigure(listener.attachedRoutes),
+      formatFigure(listener.openConnections),
     ],
   }));
   return formatTable(['LISTENER', 'PORT', 'HOSTNAME', 'STATE', 'ROUTES', 'ACTIVE'], rows) + rest;
@@ -325,8 +343,8 @@ function formatListeners({ listeners = [] }: Pick<ServiceOverview, 'listeners'>,
 function formatRoutes({ routes = [] }: Pick<ServiceOverview, 'routes'>, view: InspectView): string {
   const { shown, rest } = limitList(routes.toSorted(compareStates), 'routes', view);
   const formatFirst = (items: readonly string[]): string => {
-    const { shown: first, left } = cutList(items, view.isFull ? Infinity : 3);
-    return first.join(', ') + (left > 0 ? ` and ${left} more` : '');
+    const { shown: first, leftOutCount } = cutList(items, view.isFull ? Infinity : 3);
+    return first.join(', ') + (leftOutCount > 0 ? ` and ${leftOutCount} more` : '');
   };
   const rows = shown.map((route) => ({
     cells: [formatObjectRef(route.object), formatState(route)],
@@ -348,7 +366,7 @@ function formatBackends(routes: readonly RouteOverview[], view: InspectView): st
   const { shown, rest } = limitList(sorted, 'servers', view);
   const rows = shown.map((backend): Row => {
     const { name, pods, responses } = backend;
-    const { shown: first, left } = cutList(pods ?? [], view.isFull ? Infinity : 3);
+    const { shown: first, leftOutCount } = cutList(pods ?? [], view.isFull ? Infinity : 3);
     const names = first.map(({ podName, address, state }) =>
       [podName, address, state !== 'Ready' && `(${state})`].filter(Boolean).join(' '),
     );
@@ -356,10 +374,10 @@ function formatBackends(routes: readonly RouteOverview[], view: InspectView): st
       cells: [
         name,
         pods && `${countReady(backend)}/${pods.length}`,
-        figure(responses?.total),
+        formatFigure(responses?.total),
         responses?.total ? formatErrorShare(responses) : undefined,
       ],
-      note: names.join(', ') + (left > 0 ? ` and ${left} more` : ''),
+      note: names.join(', ') + (leftOutCount > 0 ? ` and ${leftOutCount} more` : ''),
     };
   });
   return formatTable(['BACKEND', 'READY PODS', 'RESPONSES', '5XX'], rows) + rest;
@@ -399,16 +417,19 @@ function describeServer(server: SummedRealServer, view: InspectView): Row {
       address,
       state,
       weights.length === 0 ? undefined : lowest === highest ? String(lowest) : `${lowest}-${highest}`,
-      figure(traffic?.activeConnections),
-      figure(traffic?.inactiveConnections),
-      figure(traffic?.connectionsPerSecond),
+      formatFigure(traffic?.activeConnections),
+      formatFigure(traffic?.inactiveConnections),
+      formatFigure(traffic?.connectionsPerSecond),
       probe && `${result}, ${ageOf(probe.at, view)} ago`,
     ],
     note: explainServer(server, view),
   };
 }
 
-/** Returns the note below a server's row. A server that serves with its configured weight needs none. */
+/**
+ * Returns the note below a server's row. A server that serves with its configured weight needs none. `rows` has the
+ * server's state on each director.
+ */
 function explainServer(server: SummedRealServer, view: InspectView): string | undefined {
   const { state, reason, message, podName, nodeName, health, drain, rows, weight, configuredWeight } = server;
   const result = health?.lastProbe?.result ?? 'Passed';
@@ -418,7 +439,7 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
   if (reason === 'Configured' && !hasFailedProbe) return server.isSwitch && identity;
   const directors = rows.filter((row) => row.state === state).flatMap(({ director }) => director ?? []);
   const { source, directors: allDirectors } = view.overview;
-  const isOnSome =
+  const isOnSomeDirectors =
     source.kind === 'Cluster' && directors.length > 0 && directors.length < allDirectors.length;
   const failsCheck = state === 'Failing' && reason !== 'ConnectionsRefused';
   const since = failsCheck ? health?.since : drain?.since;
@@ -433,7 +454,7 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
       `configured weight ${configuredWeight}`,
     since !== undefined && `for ${ageOf(since, view)}`,
     leftMs !== undefined && `drain ends within ${formatDuration(leftMs)}`,
-    isOnSome && `on ${directors.join(', ')}`,
+    isOnSomeDirectors && `on ${directors.join(', ')}`,
     identity ?? false,
   ]
     .filter((part) => part !== false)
@@ -458,8 +479,8 @@ function formatServicesOf(director: string, view: InspectView): string {
       objectKey(object),
       formatState(onDirector),
       addresses[0] && `${addresses[0].ip}${addresses.length > 1 ? ` +${addresses.length - 1}` : ''}`,
-      figure(onDirector.traffic?.activeConnections),
-      figure(onDirector.traffic?.connectionsPerSecond),
+      formatFigure(onDirector.traffic?.activeConnections),
+      formatFigure(onDirector.traffic?.connectionsPerSecond),
     ],
   }));
   return formatTable(['SERVICE', 'STATE', 'VIP', 'ACTIVE', 'CONN/S'], rows) + rest;
@@ -479,6 +500,7 @@ function formatEvents(view: InspectView): string {
   return shown.length === 0 ? '' : ['Recent events', ...shown.toReversed().map(formatEvent)].join('\n');
 }
 
-function formatGaps({ overview }: InspectView): string {
+/** Formats the notes on what could not be read. */
+function formatMissingParts({ overview }: InspectView): string {
   return overview.gaps.map(({ message }) => wrap(message, 'Missing  ')).join('\n');
 }

@@ -2,7 +2,7 @@ import { formatOmitted, CappedProblemList, type SeverityCounts, type Severity } 
 
 /**
  * Returns a line for each of the first problems, and one that counts the rest.
- * @param omitted the problems that were left out before
+ * @param omitted how many problems of each severity the caller has already left out
  */
 export function formatProblems(
   problems: readonly {

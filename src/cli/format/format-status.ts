@@ -28,7 +28,7 @@ export function formatStatus(overview: Overview, isWide: boolean, details: reado
   const sections = [
     formatHeadline(overview, groups),
     ...groups.map((group) => formatGroup(group, limits)),
-    formatGaps(overview.gaps),
+    formatMissingParts(overview.gaps),
     formatDirectors(overview),
     formatBgpSessions(overview),
     formatPools(overview),
@@ -39,7 +39,10 @@ export function formatStatus(overview: Overview, isWide: boolean, details: reado
   return `${sections.filter((section) => section !== '').join('\n\n')}\n`;
 }
 
-/** Whether nothing is known to be broken, and every source that the user may read has responded. */
+/**
+ * Whether nothing is known to be broken, and every source that the user may read has responded. `gaps` are the notes on
+ * what could not be read.
+ */
 export function isClusterHealthy({ problems, gaps }: Overview): boolean {
   return !problems.some(({ severity }) => severity === 'error') && !gaps.some(isFailure);
 }
@@ -68,13 +71,14 @@ function formatHeadline({ source, services, gaps }: Overview, groups: readonly P
 function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limits: Limits): string {
   const byMessage = [...Map.groupBy(problems, ({ message }) => message)];
   const lines = byMessage.slice(0, limits.messages).map(([message, sameMessage]) => {
-    const subjects = listSome(subjectsOf(sameMessage), limits.names);
+    const subjects = formatShortList(subjectsOf(sameMessage), limits.names);
     return wrap(subjects === '' ? message : `${subjects}: ${message}`, '  - ');
   });
   const rest = byMessage.slice(limits.messages).flatMap(([, sameMessage]) => sameMessage);
-  if (rest.length > 0) lines.push(wrap(`Likewise ${listSome(subjectsOf(rest), limits.names)}.`, '  - '));
+  if (rest.length > 0)
+    lines.push(wrap(`Likewise ${formatShortList(subjectsOf(rest), limits.names)}.`, '  - '));
   for (const [effect, sameReason] of Map.groupBy(effects, (problem) => problem.reason))
-    lines.push(wrap(`${effect} for ${listSome(subjectsOf(sameReason), limits.names)}.`, '  Effect: '));
+    lines.push(wrap(`${effect} for ${formatShortList(subjectsOf(sameReason), limits.names)}.`, '  Effect: '));
   for (const remedy of new Set(problems.flatMap((problem) => problem.remedy ?? [])))
     lines.push(wrap(remedy, '  Fix: '));
   return [wrap(`${severity.toUpperCase()} ${reason}`), ...lines].join('\n');
@@ -94,7 +98,7 @@ function subjectsOf(problems: readonly ReportedProblem[]): readonly string[] {
   return [...new Set(subjects)];
 }
 
-function formatGaps(gaps: readonly MissingData[]): string {
+function formatMissingParts(gaps: readonly MissingData[]): string {
   if (gaps.length === 0) return '';
   // Missing permissions for the Gateway API are joined, because the five kinds of routes would take five lines.
   const gapGroups = Map.groupBy(gaps, ({ permission, message }) =>
@@ -123,12 +127,12 @@ function formatDirectors({ directors }: Overview): string {
         director.name,
         director.address,
         // `Serving` is the reason of a director that is only degraded.
-        director.reason === 'Serving' ? director.state : stateOf(director),
+        director.reason === 'Serving' ? director.state : formatStateOrReason(director),
         director.role,
         director.version,
-        figure(director.traffic?.activeConnections),
-        figure(director.traffic?.connectionsPerSecond),
-        director.addresses && firstOf(director.addresses),
+        formatFigure(director.traffic?.activeConnections),
+        formatFigure(director.traffic?.connectionsPerSecond),
+        director.addresses && formatFirstAndCount(director.addresses),
       ],
       note: formatRank(director),
     })),
@@ -158,9 +162,9 @@ function formatPools({ pools }: Overview): string {
     ['POOL', 'STATE', 'USED', 'ADDRESSES'],
     pools.map((pool) => [
       pool.isDefault ? `${pool.name} (default)` : pool.name,
-      stateOf(pool),
-      pool.size && `${figure(pool.allocated)}/${sizeOf(pool.size)}`,
-      firstOf([
+      formatStateOrReason(pool),
+      pool.size && `${formatFigure(pool.allocated)}/${sizeOf(pool.size)}`,
+      formatFirstAndCount([
         ...pool.ranges,
         ...(pool.interceptedNetworks ?? []).map((network) => `intercepts ${network}`),
       ]),
@@ -180,22 +184,23 @@ function formatServices({ services, source }: Overview, limits: Limits): string 
   const rows = sorted.slice(0, limits.services).map((service): Row => {
     const { object, counts, addresses, traffic } = service;
     const name = `${object.kind === 'VirtualService' ? 'lvsvs' : object.kind.toLowerCase()}/${object.name}`;
-    const vips = firstOf(addresses.map(({ ip }) => ip));
+    const vips = formatFirstAndCount(addresses.map(({ ip }) => ip));
     // A long IPv6 address would break every row of the table.
     const isLong = vips.length > 20;
     const cells = [
       isOneNamespace || (source.kind === 'Host' && object.namespace === 'default')
         ? name
         : `${name} -n ${object.namespace}`,
-      stateOf(service),
+      formatStateOrReason(service),
+      // `Only` means that the servers are all pods of the L7 switch (HAProxy).
       counts && `${counts.serving}/${counts.total}${service.countsSwitches === 'Only' ? ' L7' : ''}`,
-      figure(traffic?.connectionsPerSecond),
+      formatFigure(traffic?.connectionsPerSecond),
       isLong ? undefined : vips,
     ];
     return { cells, note: isLong ? `VIP ${vips}` : undefined };
   });
   const table = formatTable(['SERVICE', 'STATE', 'SERVERS', 'CONN/S', 'VIP'], rows);
-  const rest = [...Map.groupBy(sorted.slice(limits.services), stateOf)].map(
+  const rest = [...Map.groupBy(sorted.slice(limits.services), formatStateOrReason)].map(
     ([state, { length }]) => `${formatNumber(length)} ${state}`,
   );
   const more = rest.length === 0 ? [] : [wrap(`Not listed: ${rest.join(', ')}. -o wide lists all.`)];
@@ -208,19 +213,19 @@ function formatHint({ source, services }: Overview): string {
   return `Details: lvs-operator inspect KIND/NAME${flag}`;
 }
 
-function stateOf({ state, reason }: ExplainedState): string {
+function formatStateOrReason({ state, reason }: ExplainedState): string {
   return state === 'Ready' ? state : reason;
 }
 
-function figure(value: number | undefined): string | undefined {
+function formatFigure(value: number | undefined): string | undefined {
   return value === undefined ? undefined : formatAmount(Math.round(value));
 }
 
-function firstOf([first = 'none', ...others]: readonly string[]): string {
+function formatFirstAndCount([first = 'none', ...others]: readonly string[]): string {
   return others.length === 0 ? first : `${first} +${others.length}`;
 }
 
-function listSome(names: readonly string[], max: number): string {
+function formatShortList(names: readonly string[], max: number): string {
   return (
     names.slice(0, max).join(', ') +
     (names.length > max ? ` and ${formatNumber(names.length - max)} more` : '')

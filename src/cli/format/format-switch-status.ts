@@ -2,7 +2,10 @@ import { formatCount } from '#base';
 import type { SwitchReport } from '#switch';
 import { formatDuration, table } from './screen.ts';
 
-/** A report is stale after this time. The process writes one every 10 seconds. */
+/**
+ * The report is the status file of the L7 switch (HAProxy). Its process writes one every 10 seconds, and it is stale
+ * after this time.
+ */
 const staleAfterMs = 35_000;
 
 /** Whether the L7 switch is running, serves all routes and has a fresh report. */
@@ -14,13 +17,15 @@ export function isSwitchHealthy(report: SwitchReport, isRunning: boolean, nowMs:
 export function formatSwitchStatus(report: SwitchReport, isRunning: boolean, nowMs: number): string {
   const { pid, updatedAt, isServing, changes, oldWorkers, problems } = report;
   const sinceMs = nowMs - Date.parse(updatedAt);
-  const process = !isRunning
+  const processState = !isRunning
     ? `NOT RUNNING, this is its last status${isServing ? '; HAProxy keeps serving the last routes' : ''}`
     : Math.abs(sinceMs) > staleAfterMs
       ? `SILENT for ${formatDuration(Math.abs(sinceMs))}, so this status may be wrong`
       : `running (pid ${pid})`;
   const head = [
-    `Switch, ${process}, updated ${formatDuration(sinceMs)} ago`,
+    `Switch, ${processState}, updated ${formatDuration(sinceMs)} ago`,
+    // An old worker is a process of HAProxy from before a reload, which finishes its connections. A live change needs
+    // no reload.
     `HAProxy: ${isServing ? 'serves' : 'DOES NOT SERVE ALL ROUTES'}, ${formatCount(oldWorkers, 'old worker')}`,
     `Since the start: ${changes.Live} live changes, ${formatCount(changes.Reload, 'reload')}`,
   ].join('\n');

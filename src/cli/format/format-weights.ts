@@ -12,7 +12,10 @@ import { weightReasons } from '#weight';
 import { foldText, pageWidth } from '../fold-text.ts';
 import { table } from './screen.ts';
 
-/** Measurements, steps and weights of one VirtualService. */
+/**
+ * Formats the output of `weights explain` for one VirtualService: the measurements, the steps of the computation, and
+ * the weights.
+ */
 export function formatExplanation(explanation: WeightsExplanation): string {
   const { virtualService, scheduler, policy, verdict: loadState, warnings, servers } = explanation;
   const head = [
@@ -57,8 +60,8 @@ export function formatStatic(
 }
 
 /**
- * The weights without measurements and steps, which are not in statuses.
- * @param addresses limits the output; empty: all
+ * Formats the weights from the statuses of RealServers, which lack the measurements and the steps of the computation.
+ * @param addresses the servers to show, or none for all
  */
 export function formatFromStatuses(
   virtualService: VirtualServiceResource,
@@ -118,11 +121,11 @@ function formatDirectors({ directors, policy }: WeightsExplanation): string {
   const failures = directors.flatMap(({ name, failure }) =>
     failure === undefined ? [] : [`${name} fails: ${failure}`],
   );
-  const reporting = working.length === 0 ? 'no director reports them' : `from ${listSome(working)}`;
+  const reporting = working.length === 0 ? 'no director reports them' : `from ${formatShortList(working)}`;
   return [reporting, ...failures.slice(0, maxNames)].join('; ');
 }
 
-function listSome(names: readonly string[]): string {
+function formatShortList(names: readonly string[]): string {
   const more = names.length - maxNames;
   return more > 0 ? `${names.slice(0, maxNames).join(', ')} and ${more} more` : names.join(', ');
 }

@@ -1,7 +1,7 @@
 import { formatObjectRef } from '#api';
 import type { Overview, ReportedProblem } from '#overview';
 
-/** The problems of one reason, and those that follow from them. */
+/** The problems with one reason, and the `effects`: problems with other reasons that follow from them. */
 export interface ProblemGroup {
   readonly reason: string;
   readonly severity: ReportedProblem['severity'];
@@ -28,14 +28,15 @@ const checkReasons: ReadonlySet<string> = new Set([
 export function groupProblems({ problems, services }: Overview): readonly ProblemGroup[] {
   const directorsOf = new Map(services.map(({ object, directors }) => [formatObjectRef(object), directors]));
   const byService = Map.groupBy(problems, ({ service }) => service && formatObjectRef(service));
-  const general = byService.get(undefined) ?? [];
+  const generalProblems = byService.get(undefined) ?? [];
   const causeOf = ({ reason, service }: ReportedProblem): ReportedProblem | undefined => {
-    if (reason === 'NotReconciled') return general.find((problem) => problem.reason === 'ControllerSilent');
+    if (reason === 'NotReconciled')
+      return generalProblems.find((problem) => problem.reason === 'ControllerSilent');
     if (directorReasons.has(reason)) {
       const serviceDirectors = (service && directorsOf.get(formatObjectRef(service))) ?? [];
       const isServing = (name: string): boolean =>
         serviceDirectors.some((director) => director.name === name && director.state === 'Ready');
-      return general.find(({ object }) => object?.kind === 'Director' && !isServing(object.name));
+      return generalProblems.find(({ object }) => object?.kind === 'Director' && !isServing(object.name));
     }
     if (!checkReasons.has(reason) || service === undefined) return undefined;
     return byService

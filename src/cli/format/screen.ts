@@ -1,4 +1,4 @@
-/** Lays out text for a terminal of 80 columns. Every text passes `printable` here. */
+/** Lays out text for a terminal of 80 columns. `printable` escapes the control characters in the text. */
 import { printable } from '#overview';
 import { foldText } from '../fold-text.ts';
 
@@ -16,9 +16,9 @@ export function wrap(text: string, first = ''): string {
 export function cutList<Item>(
   items: readonly Item[],
   max: number,
-): { readonly shown: readonly Item[]; readonly left: number } {
+): { readonly shown: readonly Item[]; readonly leftOutCount: number } {
   const shown = items.length > max + 1 ? items.slice(0, max) : items;
-  return { shown, left: items.length - shown.length };
+  return { shown, leftOutCount: items.length - shown.length };
 }
 
 /** Formats a number in at most five characters, such as `9999`, `12.3k` and `120M`. */

@@ -22,7 +22,7 @@ export function adaptToTerminal(io: CommandIo, { printsData }: { readonly prints
   const { isTerminal, columns = Infinity, env } = io;
   const hasColour = isTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
   const show = (text: string): string => {
-    const fitted = printableLines(text).replaceAll(/^.+$/gm, (line) => fit(line, columns));
+    const fitted = printableLines(text).replaceAll(/^.+$/gm, (line) => wrapLine(line, columns));
     return hasColour ? highlight(fitted) : fitted;
   };
   return {
@@ -33,8 +33,11 @@ export function adaptToTerminal(io: CommandIo, { printsData }: { readonly prints
   };
 }
 
-/** Continues a long line below, indented. What fits keeps its spacing, so that the first columns of a table align. */
-function fit(line: string, columns: number): string {
+/**
+ * Continues a long line below, indented. The part that fits keeps its spacing, so that the first columns of a table
+ * align.
+ */
+function wrapLine(line: string, columns: number): string {
   const cut = line.lastIndexOf(' ', columns);
   const head = line.slice(0, Math.max(0, cut)).trimEnd();
   if (line.length <= columns || head === '') return line;

@@ -42,7 +42,11 @@ const emptyParts: OverviewParts = {
   events: [],
 };
 
-/** Reads the director and the L7 switch of a state directory: from their sockets if possible, else from their files. */
+/**
+ * Opens the director and the L7 switch (HAProxy) of a state directory as a source of overviews. They are read from
+ * their control sockets if possible, and else from their status files. Whatever cannot be read is noted in the `gaps`
+ * of the overview.
+ */
 export function openHostSource({ stateDirectory }: { readonly stateDirectory: string }): OverviewSource {
   const read = (query: OverviewQuery): Promise<Overview> => readHost(stateDirectory, query);
   return {
@@ -84,7 +88,7 @@ async function readHost(stateDirectory: string, query: OverviewQuery): Promise<O
     throw new LvsError('LVS_CONFIG_INVALID', `There is no status file in ${stateDirectory}.`, {
       hint: 'Start the director or the L7 switch, or name its --state-dir.',
     });
-  return finishOverview(narrow(overview, query));
+  return finishOverview(narrowToQuery(overview, query));
 }
 
 /** @returns undefined if no director has ever used the directory */
@@ -101,7 +105,10 @@ async function readDirector(stateDirectory: string, query: StatsQuery): Promise<
   return describeLive(wantsOnlyStatuses ? withOtherServices(stats, readStatusFile(stateDirectory)) : stats);
 }
 
-/** The director describes only the services in focus, so the others come from its status file. */
+/**
+ * For a query that asks only about the inspected service (`focus`), the director describes only that one. This adds the
+ * other services from its status file.
+ */
 function withOtherServices(stats: DirectorStats, stored: OverviewParts | undefined): DirectorStats {
   const live = new Set(stats.services.map(({ object }) => formatObjectRef(object)));
   const others = stored?.services.filter(({ object }) => !live.has(formatObjectRef(object))) ?? [];
@@ -121,8 +128,11 @@ function fallBackToStatusFile(
     message: `The director gives no live figures, pools or events: ${cause}.`,
   };
   const isSilent = reason === 'NotResponding' && stored?.directors[0]?.isResponding === true;
-  const silence = { reason, message: 'The director does not respond. All else is its last status.' };
-  const parts = isSilent ? markStale(stored, silence) : (stored ?? emptyParts);
+  const notRespondingCause = {
+    reason,
+    message: 'The director does not respond. All else is its last status.',
+  };
+  const parts = isSilent ? markStale(stored, notRespondingCause) : (stored ?? emptyParts);
   return { ...parts, gaps: [gap, ...parts.gaps] };
 }
 
@@ -139,6 +149,7 @@ function describeLive({
 
 function readStatusFile(stateDirectory: string): OverviewParts | undefined {
   const path = join(stateDirectory, 'status.json');
+  // A damaged file is only reported, and stays in place.
   const { value: status, problem } = readStoredFile(path, statusFormat, { renamesUnreadable: false });
   if (problem !== undefined)
     return {
@@ -192,7 +203,10 @@ function findTruncated({
     }));
 }
 
-/** The kernel may still forward as the last status says, so the state of each service is unknown. */
+/**
+ * Marks an overview as out of date. The kernel may still forward as the last status says, so the state of each service
+ * becomes Unknown instead of NotReady.
+ */
 function markStale(
   parts: OverviewParts,
   cause: Pick<ExplainedState, 'reason' | 'message'>,
@@ -218,7 +232,7 @@ function markStale(
 }
 
 /** Leaves out other namespaces, and the real servers that were not asked for. */
-function narrow(overview: Overview, { namespace, detail, focus }: OverviewQuery): Overview {
+function narrowToQuery(overview: Overview, { namespace, detail, focus }: OverviewQuery): Overview {
   const isShown = ({ object, service }: Pick<Overview['problems'][number], 'object' | 'service'>): boolean =>
     namespace === undefined || ((service ?? object)?.namespace ?? namespace) === namespace;
   const hasRoute = ({ routes = [] }: Overview['services'][number]): boolean =>

@@ -24,7 +24,11 @@ import { askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';
 import { isRunning } from './status-age.ts';
 
-/** Adds the listeners, routes and problems of the L7 switch. @returns the same overview if the host has none */
+/**
+ * Adds the listeners, routes and problems of this host's L7 switch (HAProxy) to an overview. They come from its report,
+ * which is its status file, and from its control socket. Whatever cannot be read is noted in `gaps`.
+ * @returns the same overview if the host has no L7 switch
+ */
 export async function withSwitch(
   overview: Overview,
   stateDirectory: string,
@@ -37,19 +41,24 @@ export async function withSwitch(
   }
   if (value === undefined) return overview;
   const report = correctIfHaproxyGone(value);
-  const explained = evaluateSwitch(report);
+  const switchState = evaluateSwitch(report);
   const focus = query.focus.filter((key) => report.listeners.some(({ name }) => name.includes(` ${key} `)));
   const { stats, gaps } = await askSwitch(stateDirectory, { ...query, focus });
   const services = new Map(overview.services.map((service) => [formatObjectRef(service.object), service]));
-  const problems = explained.state === 'Ready' ? [] : [problemOf(explained, overview)];
+  const problems = switchState.state === 'Ready' ? [] : [problemOf(switchState, overview)];
   for (const { name, openConnections } of report.listeners) {
     // The status file, whose format must stay compatible, names a listener only by a text such as `VirtualService
     // shop/web port 80`.
     const [, key = '', port = ''] = /^(\S+ \S+) port (\d+)/.exec(name) ?? [];
     const object = parseObjectRef(key);
     if (object === undefined) continue;
-    const service = services.get(key) ?? describeWithoutDirector(object, explained);
-    const listener = { name: name.slice(key.length + 1), port: `${port}/TCP`, ...explained, openConnections };
+    const service = services.get(key) ?? describeWithoutDirector(object, switchState);
+    const listener = {
+      name: name.slice(key.length + 1),
+      port: `${port}/TCP`,
+      ...switchState,
+      openConnections,
+    };
     const live = stats.find((entry) => entry.name === name);
     services.set(key, {
       ...service,
@@ -70,7 +79,7 @@ export async function withSwitch(
       ...problems,
       ...evaluatedServices.flatMap(listFailing),
       // The director reads the same files, and reports their syntax errors too.
-      ...(report.causes ?? report.problems.map(parseEarlierProblem))
+      ...(report.causes ?? report.problems.map(parseLegacyProblem))
         .map((cause) => describeProblem(cause, evaluatedServices))
         .filter(
           ({ location }) =>
@@ -94,7 +103,10 @@ function evaluateSwitch(report: SwitchReport): ExplainedState {
     : { state: 'NotReady', reason: 'HaproxyNotServing', message: 'HAProxy does not serve all routes.' };
 }
 
-/** The director only knows that it reaches HAProxy. Clients also need the listeners, and the servers behind them. */
+/**
+ * Derives the state of a service from its listeners and the servers behind them too. The director only knows that it
+ * reaches HAProxy, which is not enough for clients.
+ */
 function evaluateService(service: ServiceOverview): ServiceOverview {
   const { listeners = [], realServers = [] } = service;
   const backendServers = realServers.filter(({ backend }) => backend !== undefined);
@@ -128,9 +140,9 @@ async function askSwitch(
   return { stats: [], gaps: [{ subject: 'routes', reason: response.reason, message }] };
 }
 
-function describeWithoutDirector(object: ObjectRef, explained: ExplainedState): ServiceOverview {
+function describeWithoutDirector(object: ObjectRef, switchState: ExplainedState): ServiceOverview {
   const lists = { addresses: [], ports: [], conditions: [], directors: [] };
-  return { object, ...explained, virtualServices: [object.name], ...lists };
+  return { object, ...switchState, virtualServices: [object.name], ...lists };
 }
 
 /**
@@ -162,7 +174,7 @@ function listFailing({ object: service, realServers = [] }: ServiceOverview): re
 }
 
 /** Release 0.3.0 has each problem only as one text: `FILE:LINE:COLUMN: OBJECT: MESSAGE`, or a part of that. */
-function parseEarlierProblem(text: string): SwitchProblem {
+function parseLegacyProblem(text: string): SwitchProblem {
   const [, location, object, message = text] =
     /^(?:(.+?:\d+:\d+): )?(?:([A-Z]\w+ [\w.-]+\/[\w.-]+): )?(.*)$/s.exec(text) ?? [];
   return { location, object, message, reason: message.endsWith(shadowedAdvice) ? 'Shadowed' : undefined };

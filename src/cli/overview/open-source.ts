@@ -11,6 +11,7 @@ export interface OpenedSource {
   readonly kind: 'host' | 'cluster';
   /** The namespace of -n, or else of the kubeconfig context. Undefined with -A, and if neither names one. */
   readonly namespace: string | undefined;
+  /** Whether `namespace` comes from the kubeconfig context. */
   readonly isContextNamespace: boolean;
   readonly isAllNamespaces: boolean;
 }

@@ -3,7 +3,11 @@ import { findDirectorOf } from '#restart';
 import { errnoOf } from '#runtime';
 import type { StatusAge } from '../format/format-host-details.ts';
 
-/** @param sinceMs the time since the director wrote or confirmed the status; negative after a clock step */
+/**
+ * Finds out whether a director's status file is current. A running director confirms the file every `confirmSeconds`,
+ * even if nothing has changed.
+ * @param sinceMs the time since the director wrote or confirmed the status; negative after a clock step
+ */
 export function ageOfStatus(
   { pid, pidNamespace, confirmSeconds = 10 }: DirectorStatus,
   sinceMs: number,
@@ -14,7 +18,8 @@ export function ageOfStatus(
     const other = findDirectorOf(stateDirectory);
     return other === undefined ? { kind: 'ended' } : { kind: 'replaced', pid: other };
   }
-  // The status is stale after three missed confirmations. After a reboot, the pid may belong to another process.
+  // The status is stale after three missed confirmations. This is tested even if the pid runs, because after a reboot
+  // it may belong to another process.
   const isOld = Math.abs(sinceMs) > (5 + 3 * confirmSeconds) * 1000;
   return isOld ? { kind: 'old', sinceMs: Math.abs(sinceMs) } : { kind: 'current' };
 }

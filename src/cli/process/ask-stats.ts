@@ -1,7 +1,7 @@
 import type { MissingData, StatsQuery } from '#overview';
 import { askControlSocket, controlSocketFile } from './control-socket.ts';
 
-/** The JSON text of the figures, or why there is none, as the end of a sentence. */
+/** The JSON text of a process's live figures, or why there is none. `cause` is the end of a sentence. */
 export type StatsResponse =
   { readonly line: string } | { readonly reason: MissingData['reason']; readonly cause: string };
 
@@ -17,7 +17,10 @@ export function askStats(
   return ask(folder, JSON.stringify({ stats }), onPart);
 }
 
-/** The same for a search of connections. @param query the JSON text of a `ConnectionQuery` */
+/**
+ * Like `askStats`, for a search of connections.
+ * @param query the JSON text of a `ConnectionQuery`
+ */
 export function askConnections(
   folder: string,
   query: string,

@@ -10,7 +10,7 @@ const connectionBytes = 95 * 1024;
  * Returns how many busy connections fit into three quarters of the memory, in whole hundreds.
  * @param memoryBytes by default that of the host, or the limit of our cgroup, which HAProxy inherits
  */
-export function fitConnections(
+export function maxConnectionsForMemory(
   memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Infinity),
 ): number {
   return Math.max(Math.floor((memoryBytes * 0.75) / connectionBytes / 100), 1) * 100;
@@ -30,11 +30,12 @@ export function findLowFileLimit(
 }
 
 /**
- * Divides the hard open file limit. Half of what the connections leave stays free, for the sockets of many listeners.
+ * Divides the hard limit of open files. Of the descriptors that the connections do not need, HAProxy gets at most half
+ * as extra files. The rest stays free for the sockets of many listeners.
  * @param maxConnections undefined if HAProxy takes as many as the limit allows
  * @returns the connections to expect, and the file descriptors that HAProxy gets beyond two for each connection
  */
-export function divideFiles(
+export function divideFileLimit(
   maxConnections: number | undefined,
   limits = readText('/proc/self/limits'),
 ): { readonly expectedConnections: number; readonly extraFiles: number } {

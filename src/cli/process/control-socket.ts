@@ -8,7 +8,7 @@ export interface ControlSocket {
   close(): Promise<void>;
 }
 
-/** One line without its end, as a whole or in parts. */
+/** One line without its line break, as a whole or in parts. */
 export type ControlResponse = string | AsyncIterable<string>;
 
 type PartConsumer = (text: string) => boolean;
@@ -93,7 +93,10 @@ async function readLine(socket: Socket, maxLength: number, take?: PartConsumer):
   throw new Error('the connection ended within a line, or the line is too long');
 }
 
-/** @throws Error from the system in unclear cases, so that the socket of a running process is never removed */
+/**
+ * Whether a process listens on the socket.
+ * @throws Error from the system in unclear cases, so that the socket of a running process is never removed
+ */
 function hasListener(file: string): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = connect(file);

@@ -1,11 +1,14 @@
 import { apiVersion, parseResource, type DirectorMaintenance } from '#api';
 import type { DirectorCondition, RunningDirector } from '#director';
 
-/** A request on the control socket of a director. `null` ends the maintenance; without the field, nothing changes. */
+/**
+ * A request to drain or undrain, on the control socket of a director. `maintenance: null` ends the drain; without that
+ * field, the request only reads the state.
+ */
 export interface DrainRequest {
   readonly about: 'drain';
   readonly maintenance?: DirectorMaintenance | null;
-  /** Whether to compare this director with the others. */
+  /** Whether to return warnings about what clients would lose if the other directors took over. */
   readonly wantsWarnings?: boolean;
 }
 
@@ -13,6 +16,7 @@ export interface DrainRequest {
 export type DrainResponse =
   | {
       readonly conditions: readonly DirectorCondition[];
+      /** Whether another director is known that can take over. */
       readonly hasSuccessor: boolean;
       readonly warnings?: readonly string[];
     }
@@ -34,10 +38,11 @@ function respond(
   director: RunningDirector | undefined,
 ): DrainResponse {
   if (director === undefined) return { problem: 'the director is still starting; try again in a moment' };
+  // Only a director that runs from files has `local`.
   if (director.local === undefined)
     return { problem: 'this director is part of a cluster; name its node: "drain director NODE"' };
   if (maintenance !== undefined) {
-    // The rules are those of a Director in a cluster.
+    // The request is validated by the same rules as a Director object in a cluster.
     const spec = maintenance === null ? {} : { maintenance };
     const parsed = parseResource({ apiVersion, kind: 'Director', metadata: { name: 'local' }, spec });
     if (!parsed.ok)

@@ -23,7 +23,10 @@ export function openLog(input: CommandInput, io: CommandIo): OpenLog {
   };
 }
 
-/** Opens a log on stdout, in the same format, that no log level silences. @throws UsageError */
+/**
+ * Opens a log on stdout, in the format of `--log-format`, that no log level silences.
+ * @throws UsageError
+ */
 export function openAccessLog(input: CommandInput, io: CommandIo): Logger {
   return createLogger({ level: 'info' }, readFormat(input, io), (line) => io.out(line));
 }
@@ -34,8 +37,8 @@ function readFormat(input: CommandInput, io: CommandIo): 'json' | 'text' {
 }
 
 /**
- * Writes to stderr, synchronously, so that the last lines before a crash are not lost. `json` prints JSON lines,
- * `text` prints the same for a terminal.
+ * Creates a logger that passes each line to `write` at once. It buffers nothing, so that the last lines before a crash
+ * are not lost. `json` gives JSON lines, and `text` gives the same content for a terminal.
  */
 export function createLogger(
   threshold: LogThreshold,

@@ -12,14 +12,15 @@ import type { CommandInput, CommandIo } from '../command.ts';
 import { systemClock } from '../system-clock.ts';
 import { openLog } from './logger.ts';
 
-const time = { clock: systemClock, timers: systemTimers };
+const timeSources = { clock: systemClock, timers: systemTimers };
 
 /** Runs the hooks now if the VIPs leave anyway, and otherwise hands them to the helper process. */
 export async function deliverStopHooks(hooks: StopHooks, keepsVips: boolean, logger: Logger): Promise<void> {
-  // PID 1 cannot leave a helper behind, because a container ends with its first process.
+  // The hooks can wait only if keepalived keeps running (`canWait`), so that a restart would move no VIP. PID 1 cannot
+  // leave a helper behind, because a container ends with its first process.
   const mayRestart = keepsVips && hooks.canWait && process.pid !== 1 && !isShuttingDown();
   if (mayRestart && (await handOver(hooks))) logger.info('the Stop hooks run unless the director restarts');
-  else await runStopHooks(hooks, { ...time, logger });
+  else await runStopHooks(hooks, { ...timeSources, logger });
 }
 
 function isShuttingDown(): boolean {
@@ -59,8 +60,8 @@ export async function takeStopHooks(
     process.send?.('ready');
   });
   process.send?.('taken');
-  let isUrgent = false;
-  void stopped.then(() => (isUrgent = true));
-  await awaitRestart(hooks, { ...time, logger: openLog(input, io).logger }, () => isUrgent);
+  let isStopRequested = false;
+  void stopped.then(() => (isStopRequested = true));
+  await awaitRestart(hooks, { ...timeSources, logger: openLog(input, io).logger }, () => isStopRequested);
   return 0;
 }

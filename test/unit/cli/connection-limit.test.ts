@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { divideFiles, findLowFileLimit, fitConnections } from '../../../src/cli/process/connection-limit.ts';
+import {
+  divideFileLimit,
+  findLowFileLimit,
+  maxConnectionsForMemory,
+} from '../../../src/cli/process/connection-limit.ts';
 
 test('a hard limit of open files is too low unless each connection has two', () => {
   const script = 'ulimit -n 1000 && ulimit -Sn 500 && cat /proc/self/limits';
@@ -18,11 +22,11 @@ test("the chart's default number of connections fits its default memory limit", 
   const file = new URL('../../../charts/lvs-operator/files/defaults.json', import.meta.url);
   const { maxConnections, haproxy } = JSON.parse(readFileSync(file, 'utf8')).switch;
   assert.equal(haproxy.resources.limits.memory, '1Gi');
-  assert.equal(fitConnections(2 ** 30), 8200);
+  assert.equal(maxConnectionsForMemory(2 ** 30), 8200);
   assert.ok(maxConnections <= 8200, `${maxConnections} connections`);
 });
 
 test('spare files never take HAProxy beyond the hard limit', () => {
-  const spareAt = (hard: number) => divideFiles(8000, `Max open files 1024 ${hard} files`).extraFiles;
+  const spareAt = (hard: number) => divideFileLimit(8000, `Max open files 1024 ${hard} files`).extraFiles;
   assert.deepEqual([4096, 17_000, 20_000, 524_288].map(spareAt), [0, 0, 1500, 24_000]);
 });

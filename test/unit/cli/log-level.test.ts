@@ -10,7 +10,7 @@ import {
   controlSocketFile,
   openControlSocket,
 } from '../../../src/cli/process/control-socket.ts';
-import { openLogLevelSwitch } from '../../../src/cli/process/log-level-switch.ts';
+import { openLogLevelSocket } from '../../../src/cli/process/log-level-socket.ts';
 import { createLogger } from '../../../src/cli/process/logger.ts';
 import type { LogLevel } from '../../../src/cli/flags/log-flags.ts';
 import { Environment } from '../../apiserver/environment.ts';
@@ -41,7 +41,7 @@ describe('the log level of a process', () => {
     const folder = temporary.path;
     const { log, lines, timers, due } = openTestLog('info');
     const room = log.logger.child({ room: 'kube' });
-    const opened = await openLogLevelSwitch(folder, log, timers);
+    const opened = await openLogLevelSocket(folder, log, timers);
     const ask = async (question: unknown): Promise<unknown> =>
       JSON.parse(await askControlSocket(controlSocketFile(folder), JSON.stringify(question)));
     room.debug('unheard');
@@ -69,7 +69,7 @@ describe('the log level of a process', () => {
     using temporary = temporaryFolder();
     const folder = temporary.path;
     const { log, timers, lines } = openTestLog('warn');
-    const opened = await openLogLevelSwitch(folder, log, timers);
+    const opened = await openLogLevelSocket(folder, log, timers);
     t.after(() => opened.close());
     for (const line of [
       '',
@@ -110,7 +110,7 @@ describe('the control socket', () => {
     const first = await openControlSocket(folder, () => 'first');
     t.after(() => first.close());
     const { log, lines, timers } = openTestLog('info');
-    const second = await openLogLevelSwitch(folder, log, timers);
+    const second = await openLogLevelSocket(folder, log, timers);
     await second.close();
     assert.match(
       lines.join(),

@@ -26,22 +26,22 @@ export const maxLogLevelSeconds = 86_400;
  * one.
  * @param handleOther handles other requests, and returns undefined for one that it does not know
  */
-export async function openLogLevelSwitch(
+export async function openLogLevelSocket(
   folder: string,
   log: OpenLog,
   timers: Timers,
   handleOther: (line: string) => ControlResponse | undefined = () => undefined,
 ): Promise<ControlSocket> {
   const { logger } = log;
-  const levelSwitch = new LogLevelSwitch(log, timers);
+  const levelControl = new LogLevelControl(log, timers);
   try {
     const socket = await openControlSocket(
       folder,
-      (line) => handleOther(line) ?? JSON.stringify(levelSwitch.respond(line)),
+      (line) => handleOther(line) ?? JSON.stringify(levelControl.respond(line)),
     );
     return {
       close: async () => {
-        levelSwitch.close();
+        levelControl.close();
         await socket.close();
       },
     };
@@ -53,16 +53,16 @@ export async function openLogLevelSwitch(
   }
 }
 
-class LogLevelSwitch {
+class LogLevelControl {
   readonly #log: OpenLog;
   readonly #timers: Timers;
-  readonly #started: LogLevel;
+  readonly #startupLevel: LogLevel;
   #cancelReset = (): void => {};
 
   constructor(log: OpenLog, timers: Timers) {
     this.#log = log;
     this.#timers = timers;
-    this.#started = log.threshold.level;
+    this.#startupLevel = log.threshold.level;
   }
 
   close(): void {
@@ -78,15 +78,17 @@ class LogLevelSwitch {
       this.#cancelReset = (): void => {};
       this.#set(level, seconds);
       if (seconds !== undefined)
-        this.#cancelReset = this.#timers.after(seconds * 1000, () => this.#set(this.#started, undefined));
+        this.#cancelReset = this.#timers.after(seconds * 1000, () =>
+          this.#set(this.#startupLevel, undefined),
+        );
     }
-    return { level: this.#log.threshold.level, started: this.#started };
+    return { level: this.#log.threshold.level, started: this.#startupLevel };
   }
 
   #set(level: LogLevel, seconds: number | undefined): void {
     const { threshold, logger } = this.#log;
     const from = threshold.level;
-    // Logged at the lower of both levels, so that readers of the log always see the change.
+    // The change is logged while the more verbose of the two levels applies, so that the new level does not hide it.
     if (logLevels.indexOf(level) < logLevels.indexOf(from)) threshold.level = level;
     logger.warn('log level changed', { from, to: level, ...(seconds === undefined ? {} : { seconds }) });
     threshold.level = level;

@@ -8,12 +8,12 @@ export async function untilOutputCloses<Result>(
   work: (signal: AbortSignal) => Promise<Result>,
   input?: Readable,
 ): Promise<Result> {
-  const gone = new AbortController();
-  const abort = (): void => gone.abort();
+  const outputClosed = new AbortController();
+  const abort = (): void => outputClosed.abort();
   process.stdout.on('error', abort);
   input?.on('end', abort).on('error', abort).resume();
   try {
-    return await work(gone.signal);
+    return await work(outputClosed.signal);
   } finally {
     process.stdout.off('error', abort);
     input?.destroy();
