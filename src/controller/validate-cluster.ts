@@ -77,16 +77,7 @@ export function validateForCluster(
   readonly problems: readonly ClusterProblem[];
   readonly summary: string;
 } {
-  const problems: ClusterProblem[] = [...reading.problems, ...reading.notices]
-    // In a cluster, other controllers handle the kinds that are not ours.
-    .filter(({ reason }) => reason !== 'ForeignKind')
-    .map(({ object, severity, reason, message, ...position }) => ({
-      where: formatPosition(position),
-      object: object && formatObjectRef(object),
-      severity,
-      reason,
-      message,
-    }));
+  const problems = listFileProblems(reading);
   const report: Report = ({ source, locate }, path, found) => {
     const object = formatObjectRef(source);
     const { severity, reason, message } = found;
@@ -179,6 +170,21 @@ export function validateForCluster(
     ingresses,
     summary: `${objects} in ${formatCount(reading.files.length, 'file')}${unchecked}`,
   };
+}
+
+function listFileProblems(reading: ManifestReading): ClusterProblem[] {
+  return (
+    [...reading.problems, ...reading.notices]
+      // In a cluster, other controllers handle the kinds that are not ours.
+      .filter(({ reason }) => reason !== 'ForeignKind')
+      .map(({ object, severity, reason, message, ...position }) => ({
+        where: formatPosition(position),
+        object: object && formatObjectRef(object),
+        severity,
+        reason,
+        message,
+      }))
+  );
 }
 
 /** Adds the objects that the controller would make of the Services. */

@@ -71,7 +71,8 @@ export interface KeyedResources {
   readonly pendingVirtualServices: ReadonlyMap<string, VirtualServiceResource>;
   /**
    * Served VirtualServices whose newest ports the controller has not accepted yet. The values are the versions with
-   * these ports. @default none
+   * these ports.
+   * @default none
    */
   readonly awaitingPorts?: ReadonlyMap<string, VirtualServiceResource>;
   /**
@@ -153,7 +154,8 @@ export interface DirectorFacts {
   readonly hasOtherFirewall?: boolean | undefined;
   /**
    * Whether the director adds no rules that admit our traffic to the host's iptables firewall, and leaves that to the
-   * firewall's owner. @default false
+   * firewall's owner.
+   * @default false
    */
   readonly leavesFirewall?: boolean | undefined;
   /** How the host's firewalls treat the states of conntrack, for example whether they drop INVALID packets. */
@@ -163,7 +165,8 @@ export interface DirectorFacts {
   /** Undefined if this director has no others, or does not know them. */
   readonly failover?: FailoverFacts | undefined;
   /**
-   * The hosts with which keepalived holds an election. A removed director stays in this list for a while. @default none
+   * The hosts with which keepalived holds an election. A removed director stays in this list for a while.
+   * @default none
    */
   readonly vrrpPeers?: readonly IpAddress[] | undefined;
   /** The ports on which `ip_vs_ftp` listens. @default none: the module is not loaded */
@@ -179,7 +182,8 @@ export interface DirectorFacts {
   readonly hasNodePaths?: boolean | undefined;
   /**
    * The entries of the kernel table at startup that an earlier release has served, and that today's address rules may
-   * forbid (`listServedBefore`). @default none
+   * forbid (`listServedBefore`).
+   * @default none
    */
   readonly servedBefore?: readonly ServedBefore[] | undefined;
   /** The number of real server entries that our services had in the kernel table at startup. @default 0 */

@@ -14,11 +14,13 @@ export interface WeightControllerOptions {
   readonly virtualService?: string;
   /**
    * Whether a server's kernel alone replies to the health check, as to a ping or a TCP connect. The check is then fast
-   * even if the program is busy. @default false
+   * even if the program is busy.
+   * @default false
    */
   readonly hasKernelChecks?: boolean;
   /**
-   * Whether the directors ramp up new servers themselves, so that the advised weights must have no ramp. @default false
+   * Whether the directors ramp up new servers themselves, so that the advised weights must have no ramp.
+   * @default false
    */
   readonly directorsRamp?: boolean;
   /** Whether the readings count requests instead of connections, so that none is idle. @default false */

@@ -88,7 +88,8 @@ export interface LiveDirector {
   readonly vrrpMasterStatus?: Condition['status'] | undefined;
   /**
    * Its role (such as master or standby) for each VIP for which that differs from the default role
-   * (`defaultAddressRole`). @default none
+   * (`defaultAddressRole`).
+   * @default none
    */
   readonly roles?: ReadonlyMap<string, AddressRole> | undefined;
   /** The faults that affect all its services. @default none */

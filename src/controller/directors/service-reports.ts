@@ -17,7 +17,8 @@ export interface ServiceReports {
   readonly withoutServers?: readonly string[] | undefined;
   /**
    * All other problems. `PortDown` (some ports of the service fail) is among them only if each director that gets
-   * clients still has a working port. @default none
+   * clients still has a working port.
+   * @default none
    */
   readonly reported?: readonly Problem[] | undefined;
 }

@@ -169,11 +169,7 @@ export function watchControllerKinds(
     namespaces: watchKind({ ...baseOptions(namespaceType), parse: parseNamespace }),
     serviceCidrs: watchKind({ ...optional(serviceCidrType), parse: parseServiceCidr }),
     /** The Services of type LoadBalancer. */
-    services: watchKind({
-      ...baseOptions(serviceType),
-      ...loadBalancerServiceSelector,
-      parse: parseService,
-    }),
+    services: watchKind({ ...baseOptions(serviceType), ...loadBalancerServiceSelector, parse: parseService }),
     /** The ports of Services of all types. */
     servicePorts: watchKind({
       ...baseOptions(serviceType),

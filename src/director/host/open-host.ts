@@ -17,7 +17,8 @@ export interface OpenHostOptions {
   readonly logger: Logger;
   /**
    * Whether the host's own resets and ICMP errors for VIPs are queued (NFQUEUE), so that the director can drop them.
-   * Set only for the director that serves. @default false
+   * Set only for the director that serves.
+   * @default false
    */
   readonly queuesResets?: boolean | undefined;
   /** @default false */

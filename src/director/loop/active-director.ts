@@ -85,7 +85,8 @@ export interface ActiveDirectorOptions extends DirectorOptions {
   readonly secrets: ReferenceStore;
   /**
    * Returns the key with which the directors of a cluster authenticate their messages. `failover.keyFile` takes
-   * precedence. @default the key file is read
+   * precedence.
+   * @default the key file is read
    */
   readonly readKeys?: (() => KeyReading) | undefined;
   /** Without a cluster, the director computes weights itself. @default false */
@@ -146,16 +147,10 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     });
     const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake('BGP'));
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
-    const { evidence, follower: evidenceFollower } = openEvidenceWatch(options, {
-      host,
-      statusReporter,
-      transitionLog,
-    });
+    const evidenceWatch = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     const hooks = scripts && createHookFollower(scripts);
-    const repairFollowers = [
-      new UntranslatedFlows(host.conntrack, clock),
-      createFailureFollower(host, stateDirectory),
-    ];
+    // The hooks come after the failover, because they need the state of the VRRP election.
+    const followers = [bgp, failover, hooks, evidenceWatch.follower, ...createHostFollowers(host, options)];
     const agent: DirectorAgent = new DirectorAgent({
       ...options,
       host,
@@ -165,10 +160,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       weights,
       peers,
       bgp,
-      // The hooks come after the failover, because they need the state of the VRRP election.
-      followers: [bgp, failover, hooks, evidenceFollower, ...repairFollowers, new HostListeners()].filter(
-        (entry) => !!entry,
-      ),
+      followers: followers.filter((follower) => !!follower),
       statusReporter,
     });
     const current = () => ({ table: host.state.table, desired: agent.desired });
@@ -206,7 +198,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
         stopPolling = watchHost(options, { host, health, agent });
         await agent.start();
         scripts?.start();
-        evidence.start();
+        evidenceWatch.evidence.start();
         if (configuration.failover !== undefined) peers.start(() => statusReporter.refresh());
         host.announceRestored(options.restoredVips ?? []);
         logger.info('director serves', { pid });
@@ -219,7 +211,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       writeStats: (name, query) => startStats({ name, clock, statusReporter, host, health, weights }, query),
       stop: async () => {
         stopPolling?.();
-        await evidence.stop();
+        await evidenceWatch.evidence.stop();
         await agent.stop();
         await Promise.all([scripts?.close(), bgp.close()]);
         peers.close();
@@ -394,4 +386,12 @@ function openEvidenceWatch(
     return {};
   };
   return { evidence, follower: { follow } };
+}
+
+function createHostFollowers(host: Host, { clock, stateDirectory }: ActiveDirectorOptions): Follower[] {
+  return [
+    new UntranslatedFlows(host.conntrack, clock),
+    createFailureFollower(host, stateDirectory),
+    new HostListeners(),
+  ];
 }

@@ -132,7 +132,8 @@ export interface PacketRules {
   readonly mssClamps: readonly MssClamp[];
   /**
    * Ports of `sourceNat` that are not relayed. Some have DR or TUN real servers too: conntrack sees no response of such a
-   * server, so its connections would count as unknown and be reset. Others are on the node's own address. @default none
+   * server, so its connections would count as unknown and be reset. Others are on the node's own address.
+   * @default none
    */
   readonly mixed?: readonly PortSpan[];
   /** The VIPs that other programs of the host use too. Nothing is rejected on them. @default none */
@@ -144,12 +145,14 @@ export interface PacketRules {
   /** Ports with SNAT for which this host is a real server too, and may be a backup director. @default none */
   readonly servedHere?: readonly PortSpan[];
   /**
-   * The replies of NAT servers that FORWARD must accept. Needed only if `acceptIn` has a FORWARD chain. @default none
+   * The replies of NAT servers that FORWARD must accept. Needed only if `acceptIn` has a FORWARD chain.
+   * @default none
    */
   readonly answers?: readonly NatReplyPorts[];
   /**
    * The TCP ports of NAT servers whose resets for a SYN (refusals) are sent to NFQUEUE. The director may drop such a
-   * reset, so that the client retries and gets another server. @default none
+   * reset, so that the client retries and gets another server.
+   * @default none
    */
   readonly refusals?: readonly NatReplyPorts[];
   /** Built-in chains in which foreign rules deny or redirect packets, and our traffic must pass. @default none */
@@ -162,7 +165,8 @@ export interface PacketRules {
   /** Interfaces on which clients arrive. Needed only for `direct`, or if `acceptIn` has PREROUTING. @default none */
   readonly uplinks?: readonly string[];
   /**
-   * Ports with NAT real servers, which conntrack must track. Needed only if `acceptIn` has PREROUTING. @default none
+   * Ports with NAT real servers, which conntrack must track. Needed only if `acceptIn` has PREROUTING.
+   * @default none
    */
   readonly tracked?: readonly PortSpan[];
   /** Ports with only DR and TUN real servers, to which `directTracking` applies. @default none */

@@ -27,7 +27,8 @@ export interface WorkQueueOptions {
   readonly random: () => number;
   /**
    * The limit of keys in progress at the same time. One group (see `groupOf`) never gets the last worker, unless there
-   * is only one. @default 5
+   * is only one.
+   * @default 5
    */
   readonly workers?: number;
   /** Keys of one group, such as a namespace, share their working time. @default each key is alone */

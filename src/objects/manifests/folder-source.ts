@@ -23,7 +23,8 @@ export interface FolderSourceOptions {
   readonly lastGood: { load(): { readonly objects: Objects }; listNames(): ReadonlySet<string> | Objects };
   /**
    * How many objects may vanish at once before their removal is held, which means postponed until a second read
-   * confirms it. @default the limits defined in `base`
+   * confirms it.
+   * @default the limits defined in `base`
    */
   readonly removalLimits?: RemovalLimits;
   readonly clock: Clock;

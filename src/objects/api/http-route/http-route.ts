@@ -188,7 +188,8 @@ export interface AuthSubrequest {
   readonly signIn?: string | undefined;
   /**
    * The query parameter of `signIn` that carries the URL to return to after the login. It is added unless the query has
-   * it. @default rd
+   * it.
+   * @default rd
    */
   readonly returnParameter?: string | undefined;
 }

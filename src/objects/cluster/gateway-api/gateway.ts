@@ -46,8 +46,8 @@ export interface ParametersRef {
 
 export interface GatewayRecord extends GatewayObject {
   /**
-   * The limits on its listeners, ports, certificates and routes, as the administrator has configured them. @default
-   * defaultQuotas
+   * The limits on its listeners, ports, certificates and routes, as the administrator has configured them.
+   * @default defaultQuotas
    */
   readonly quotas?: Quotas | undefined;
   /** Whether it is being deleted. A finalizer may keep it for a while. */

@@ -83,7 +83,8 @@ export class RingRecord {
 
   /**
    * Repairs the nftables sets, and copies the connections of IPVS into them if they lack some. Call it once a second
-   * with the rules that are in force. @throws LvsError
+   * with the rules that are in force.
+   * @throws LvsError
    */
   reconcile(rules: PacketRules, ring: Ring): void {
     this.#keepTables(ring, listFamilies(rules));
