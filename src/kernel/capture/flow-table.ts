@@ -93,6 +93,7 @@ const maxFlows = 50_000;
 export class FlowTable {
   // Whether outgoing packets are captured too.
   hasOutgoing = false;
+  /** Counts the repeated SYNs of connections that are outside the sample. */
   readonly repeats = new SynRepeatWatch();
   readonly #budget: SampleBudget;
   readonly #isWanted: (flow: Flow) => boolean;
@@ -148,10 +149,11 @@ export class FlowTable {
 
   /** Records which connections the budget's new selection leaves out. */
   reselect(atMs: number): void {
-    for (const flow of this.#flows.values()) this.#select(flow, atMs);
+    for (const flow of this.#flows.values()) this.#applySelection(flow, atMs);
   }
 
-  #select(flow: FlowState, atMs: number): void {
+  /** Ends the observation of the kinds of packets that the current selection no longer passes for this connection. */
+  #applySelection(flow: FlowState, atMs: number): void {
     const { selection } = this.#budget;
     const { control, plain } = limitsOf(selection, flow.endpoint);
     const bucket = bucketOf(flow.clientEndpoint);
@@ -165,7 +167,7 @@ export class FlowTable {
     const { selection } = this.#budget;
     flow.weight = bucketCount / limitsOf(selection, flow.endpoint).control;
     flow.isForwardingSeen = this.hasOutgoing && bucketOf(flow.clientSeq) < selection.forwarded;
-    this.#select(flow, flow.startMs);
+    this.#applySelection(flow, flow.startMs);
     if (flow.controlSeenMs === 0 || !this.#isWanted(flow)) return;
     this.#flows.set(keyOf(flow.clientEndpoint, flow.endpoint), flow);
     this.#handshakes.set(flow.clientSeq, flow);

@@ -39,7 +39,7 @@ export interface PacketRing {
 
 export const frameBytes = 256;
 const frameCount = 8192;
-/** The size of a block of the ring. It must be a multiple of the page size, and this is the largest one. */
+/** The size of a block of the ring. It must be a multiple of the page size, and 64 KiB is the largest page size. */
 const blockBytes = 65_536;
 const ringBytes = frameBytes * frameCount;
 

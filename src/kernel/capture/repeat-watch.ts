@@ -8,12 +8,13 @@ export const minRepeatMs = 200;
 const maxChosenEndpoints = 12;
 /** How long a chosen endpoint gets a larger sample: long enough for a server with one client a second to fail again. */
 const chosenMs = 10_000;
-/** The factor by which the repeats of an endpoint fade while it waits for its turn. */
+/** The factor by which the repeat count of an endpoint fades while it waits to be chosen. */
 const decay = 0.75;
 
 /**
- * Finds the endpoints (a VIP and port, as one number) whose clients repeat their SYNs. That costs far less than
- * following a connection, so it can cover the connections that the sample leaves out under load.
+ * Finds the endpoints (a VIP and port, as one number) whose clients repeat their SYNs. Under load, packet capture
+ * follows only a sample of the connections. Counting repeats costs far less than following a connection, so it can
+ * cover those that the sample leaves out.
  */
 export class SynRepeatWatch {
   /** For each hash bucket, the last SYN and its time, in two adjacent elements. */

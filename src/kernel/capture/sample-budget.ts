@@ -27,7 +27,10 @@ const maxBusy = 24;
 const maxMuted = 64;
 /** The plain packets a second that make a connection a bulk transfer. */
 const bulkRate = 100;
-/** Estimates rise at once and fall by this factor, so that bursts do not overflow the ring again and again. */
+/**
+ * Estimates rise at once and fall by this factor, so that bursts do not overflow the ring buffer of the packet socket
+ * again and again.
+ */
 const decay = 0.75;
 
 export function limitsOf({ endpoints, others }: SampleSelection, endpoint: number): BucketLimits {

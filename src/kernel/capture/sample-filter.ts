@@ -3,7 +3,10 @@ import { assemble, coverSpans, drop, dropIf, select, when, type Code, type Span 
 import { frameBytes } from './packet-ring.ts';
 import * as uapi from './uapi.ts';
 
-/** The addresses and ports that clients connect to. The BPF filter may let more pass, because it merges ranges. */
+/**
+ * This file compiles the classic BPF filter with which a packet socket samples the connections of clients. The scope
+ * has the addresses and ports that clients connect to. The filter may let more pass, because it merges ranges.
+ */
 export interface CaptureScope {
   /** An undefined address stands for all. */
   readonly listeners: readonly {
@@ -22,8 +25,8 @@ export interface CaptureScope {
 export const bucketCount = 0x8000;
 
 /**
- * The number of buckets that pass. `control` is for packets with SYN, FIN or RST, and `plain` for all others, of which
- * old connections can send any number.
+ * The number of buckets that pass. `control` is for packets with SYN, FIN or RST. `plain` is for all others, and has
+ * its own limit because old connections can send any number of them.
  */
 export type BucketLimits = Readonly<Record<'control' | 'plain', number>>;
 

@@ -55,7 +55,8 @@ export function decodeSegment(
     flags: isTcp
       ? bytes.readUInt8(at + 13) & (uapi.FIN | uapi.SYN | uapi.RST | uapi.ACK)
       : (uapi.flagsOfChunks.get(bytes.readUInt8(at + 12)) ?? 0),
-    // An INIT ACK repeats the tag of its INIT, as a SYN-ACK acknowledges the sequence number of its SYN.
+    // In SCTP, the initiate tag of an INIT serves as `seq`, and the verification tag plus 1 as `ack`. An INIT ACK
+    // repeats the tag of its INIT, as a SYN-ACK acknowledges the sequence number of its SYN.
     seq: bytes.readInt32BE(at + (isTcp || at + 20 > end ? 4 : 16)),
     ack: isTcp ? bytes.readInt32BE(at + 8) : (bytes.readInt32BE(at + 4) + 1) | 0,
     dataBytes: isTcp ? length - (at - ipOffset) - headerBytes : 0,

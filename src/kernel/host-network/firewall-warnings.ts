@@ -2,7 +2,7 @@
 import { ipFamily, type IpFamily, type Problem } from '#base';
 import type { InputFirewalls, OtherFirewalls } from './firewall/catch-alls.ts';
 import { destinationsOf, intersect } from './firewall/destinations.ts';
-import { listFindings, type Finding } from './firewall/findings.ts';
+import { listFindings, type FirewallFinding } from './firewall/findings.ts';
 import { findUplink } from './routes/uplinks.ts';
 import type { ObservedUplink, PortSpan } from './types.ts';
 
@@ -13,9 +13,10 @@ interface Interfaces {
 }
 
 /**
- * A finding names the addresses and ports whose clients a firewall treats otherwise than its owner probably expects.
+ * A result of analysing a firewall, with the iptables backend in which it was found. A finding names the addresses and
+ * ports whose clients the firewall treats otherwise than its owner probably expects.
  */
-interface LocatedFinding extends Finding {
+interface LocatedFinding extends FirewallFinding {
   /** Set if the firewall is in the backend that the director does not use. */
   readonly otherBackend?: OtherFirewalls['backend'];
 }
@@ -43,7 +44,7 @@ export function inspectFirewalls(
     const listForFirewall = (
       firewall: InputFirewalls[IpFamily],
       passesCatchAlls: boolean,
-    ): readonly Finding[] =>
+    ): readonly FirewallFinding[] =>
       firewall === undefined
         ? []
         : devices.flatMap((device) => listFindings({ firewall, device, passesCatchAlls }));
@@ -107,7 +108,7 @@ export function warnOfFirewall(
   );
 }
 
-const isDenying = ({ reason }: Finding): boolean =>
+const isDenying = ({ reason }: FirewallFinding): boolean =>
   reason === 'FirewallClosed' || reason === 'FirewallRestricts';
 
 function listAffected(
@@ -118,7 +119,7 @@ function listAffected(
   if (findings[family].length === 0) return [];
   const uplink = findUplink(span.vip, uplinks);
   const devices = uplink === undefined ? defaultDevices[family] : [uplink.name];
-  const isOnPath = ({ device }: Finding): boolean => devices.length === 0 || devices.includes(device);
+  const isOnPath = ({ device }: FirewallFinding): boolean => devices.length === 0 || devices.includes(device);
   const destinations = destinationsOf(span);
   const findAffected = (candidates: readonly LocatedFinding[]): readonly AffectedPorts[] =>
     candidates.flatMap((finding) =>
@@ -139,6 +140,7 @@ const leaveFirewallHint = 'set "firewall: Report" in the director\'s configurati
 const formatPorts = ({ port, endPort }: PortSpan): string =>
   port === endPort ? `${port}` : `${port}:${endPort}`;
 
+/** Returns the iptables command that admits the affected clients. */
 function formatAccept({ finding, span }: AffectedPorts): string {
   const command = ipFamily(span.vip) === 'IPv4' ? 'iptables' : 'ip6tables';
   const suffix = finding.otherBackend === undefined ? '' : `-${finding.otherBackend}`;

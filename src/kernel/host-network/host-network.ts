@@ -76,6 +76,7 @@ export interface HostNetwork {
     | 'unreadableTables'
   >;
   readonly sysctls: Pick<SysctlFolder, 'apply' | 'isDefending' | 'read'>;
+  /** Moves the source port of BIRD's BFD packets into the range that RFC 5881 requires. */
   readonly bfdPorts: BfdPorts;
   observeLinks(): ObservedLink[];
   /** Returns every address of the host, both ours (`protocol` = `vipAddressProtocol`) and foreign ones. */
@@ -126,7 +127,8 @@ export interface HostNetwork {
    */
   observeVrrpRelay(): PacketRules['passing'];
   /**
-   * What the iptables rules and nftables tables of other programs do with the states of conntrack, in a fixed order.
+   * How the iptables rules and nftables tables of other programs treat conntrack states, for example that they drop
+   * INVALID packets. The list has a fixed order.
    */
   listStateRules(): readonly FirewallStateRule[];
   /** Lists default-deny firewalls that have their own nftables tables. Returns the same array while nothing changes. */
@@ -289,9 +291,9 @@ interface RuleWriters {
 
 /**
  * Corrects what was read from a firewall's rules, because their effect depends on whether conntrack picks connections
- * up in the middle (`nf_conntrack_tcp_loose`). We can serve a firewall that `AdmitsOnlyNew` only if it does, and has
- * zones. If it does not, a firewall that drops INVALID packets drops every connection that began on another host
- * (`DropsUnknown`).
+ * up in the middle (`nf_conntrack_tcp_loose`). `AdmitsOnlyNew` is kept only if conntrack does so and has zones, because
+ * we cannot serve such a firewall otherwise. If conntrack does not pick connections up, a firewall that drops INVALID
+ * packets drops every connection that began on another host (`DropsUnknown`).
  */
 function adjustStateRules(
   found: readonly FirewallStateRule[],
@@ -341,6 +343,8 @@ function makePacketRuleMethods(
       vrrpRelay: netfilter.vrrpRelay,
     });
   };
+  // Adds the routing for intercepted traffic before the rules are written. `finish` then removes the routing that the
+  // rules no longer need.
   const beginWrite = (rules: PacketRules) => {
     const failure = intercepts.add(rules);
     return {

@@ -60,9 +60,10 @@ export const defencePaths = [
 export const expireQuiescentTemplatePath = 'net/ipv4/vs/expire_quiescent_template';
 
 /**
- * Computes one profile per director: sysctls belong to the network namespace, so the needs of all services are
- * combined. A sysctl that no service needs is left alone. Sources: Documentation/networking/ipvs-sysctl.rst and
- * ip-sysctl.rst, net/netfilter/ipvs/ip_vs_core.c and ip_vs_conn.c of Linux 6.1.
+ * Computes the sysctls that a director needs, as a map from path to value. Sysctls belong to the network namespace, so
+ * the needs of all services are combined. A sysctl that no service needs is left alone. Sources:
+ * Documentation/networking/ipvs-sysctl.rst and ip-sysctl.rst, net/netfilter/ipvs/ip_vs_core.c and ip_vs_conn.c of Linux
+ * 6.1.
  *
  * The values are in an order in which they are safe to write.
  */

@@ -11,6 +11,10 @@ export interface SysctlOutcome {
   readonly error: LvsError | undefined;
 }
 
+/**
+ * The sysctls of the IPVS defence strategies against floods, such as `drop_entry`. 0 is off, 1 is on when memory is
+ * short, 2 is the same while the kernel has switched it on, and 3 is always on.
+ */
 const kernelSwitchedPaths = new Set<string>(defencePaths);
 const ipv6Forwarding = 'net/ipv6/conf/all/forwarding';
 
@@ -37,7 +41,7 @@ export class SysctlFolder {
     const previous = new Map<string, string>();
     const failures: string[] = [];
     let cause: unknown;
-    for (const [path, value] of this.#withPrecautions(profile)) {
+    for (const [path, value] of this.#withAcceptRa(profile)) {
       const oldValue = this.#read(path);
       if (oldValue === value) continue;
       try {
@@ -58,7 +62,7 @@ export class SysctlFolder {
    * With IPv6 forwarding, an interface ignores router advertisements unless accept_ra is 2 (ip-sysctl.rst), and the
    * host loses its default route when the last one expires. So interfaces that accept them are set to 2 first.
    */
-  #withPrecautions(profile: SysctlProfile): [string, string][] {
+  #withAcceptRa(profile: SysctlProfile): [string, string][] {
     return [...profile].flatMap(([path, value]): [string, string][] => {
       if (path !== ipv6Forwarding || value === '0' || this.#read(path) === value) return [[path, value]];
       const acceptingPaths = this.#listInterfaces()

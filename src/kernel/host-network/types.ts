@@ -80,8 +80,9 @@ export interface Interception {
   readonly exemptSources: readonly Cidr[];
   readonly exemptDestinations: readonly Cidr[];
   /**
-   * With Serve, IPVS gets new connections. With Drain and Refuse, it keeps its TCP connections, and new ones are routed
-   * or rejected. With Route, it gets nothing.
+   * What happens to the matching traffic. With Serve, IPVS gets new connections. With Drain and Refuse, IPVS keeps its
+   * open TCP connections, and new ones are routed to their destination (Drain) or rejected (Refuse). With Route, IPVS
+   * gets nothing.
    */
   readonly action: 'Serve' | 'Drain' | 'Refuse' | 'Route';
 }
@@ -194,11 +195,17 @@ export interface PacketRules {
   readonly untrackedPeers?: readonly IpAddress[];
   /** The only IPv4 addresses from which the kernel's sync daemon receives. @default any */
   readonly syncSources?: readonly IpAddress[] | undefined;
-  /** The VIPs that are themselves the source address of their TCP connections in `sourceNat`. @default none */
+  /**
+   * The VIPs that SNAT uses as the source address of their own TCP connections in `sourceNat`, so that another director
+   * can continue them. @default none
+   */
   readonly sourceVips?: readonly IpAddress[];
   /** The control ports of `ip_vs_ftp`. Their VIPs admit its data connections. @default none */
   readonly ftp?: readonly PortSpan[];
-  /** In order of precedence: a packet goes to the first that matches it. @default none */
+  /**
+   * The traffic for transparent caches, in order of precedence: a packet goes to the first entry that matches it. @default
+   * none
+   */
   readonly interceptions?: readonly Interception[];
   /**
    * Set only in rules that were read from the kernel: they have the marks of version 0.1.0, and are to be replaced.
@@ -255,7 +262,10 @@ export interface VrrpRelayRoute {
   readonly hasOwnClients?: boolean;
 }
 
-/** The directors that relay packets of routed VIPs to each other. */
+/**
+ * The directors that relay packets of routed VIPs to each other. Each passes the packets of connections that it does
+ * not know to the next one, so they form a ring.
+ */
 export interface Ring {
   /** The interfaces on which clients and other directors arrive, without the tunnel. */
   readonly devices: readonly string[];
@@ -284,6 +294,7 @@ export interface Ring {
 /** The VXLAN tunnel between directors in several subnets. */
 export const ringTunnel = { device: 'lvs-relay', port: 8846 } as const;
 
+/** The next director of a `Ring`. */
 export interface RingHop {
   readonly ip: IpAddress;
   readonly hardwareAddress: string;

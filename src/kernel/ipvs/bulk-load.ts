@@ -78,7 +78,7 @@ function listSteps(
 }
 
 /** Whether the scheduler rebuilds a table at every change of a real server: 140 to 230 µs for `mh`, 20 µs for `sh`. */
-function hasBuckets({ scheduler }: VirtualServiceConfig): boolean {
+function hasLookupTable({ scheduler }: VirtualServiceConfig): boolean {
   return schedulerTraits(scheduler)?.weight === 'Buckets';
 }
 
@@ -93,7 +93,7 @@ interface BulkService {
 function findBulkServices(operations: readonly IpvsOperation[]): ReadonlyMap<string, BulkService> {
   const candidates = new Map<string, BulkService>();
   operations.forEach((operation, index) => {
-    if (operation.type === 'addVirtualService' && hasBuckets(operation.config)) {
+    if (operation.type === 'addVirtualService' && hasLookupTable(operation.config)) {
       const key = formatVirtualServiceKey(operation.service);
       candidates.set(key, { operation, index, realServers: 0, lastIndex: index });
     } else if (candidates.size > 0) {

@@ -60,7 +60,7 @@ export class IpvsFamily {
   batch(operations: readonly IpvsOperation[], batchSize: number): (LvsError | undefined)[] {
     const outcomes = this.#connection.batch(OperationRequest.list(this.#id, operations), batchSize);
     // With a stale id every operation was rejected, so resending them executes none twice.
-    if (!outcomes.some((outcome) => outcome?.errno === errno.ENOENT) || !this.#isIdRenewed()) return outcomes;
+    if (!outcomes.some((outcome) => outcome?.errno === errno.ENOENT) || !this.#tryRenewId()) return outcomes;
     return this.#connection.batch(OperationRequest.list(this.#id, operations), batchSize);
   }
 
@@ -80,12 +80,13 @@ export class IpvsFamily {
     try {
       return attempt();
     } catch (error) {
-      if (!isLvsError(error) || error.errno !== errno.ENOENT || !this.#isIdRenewed()) throw error;
+      if (!isLvsError(error) || error.errno !== errno.ENOENT || !this.#tryRenewId()) throw error;
       return attempt();
     }
   }
 
-  #isIdRenewed(): boolean {
+  /** Looks the id of the family up again. @returns whether it has changed */
+  #tryRenewId(): boolean {
     const id = resolveFamily(this.#connection);
     const isRenewed = id !== this.#id;
     this.#id = id;

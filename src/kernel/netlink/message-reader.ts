@@ -122,6 +122,7 @@ export class MessageReader {
     return new Uint8Array(this.#view.buffer, this.#view.byteOffset + this.#start, this.#length);
   }
 
+  /** Returns the position of a field in the buffer, and throws if the field is not wholly inside the message. */
   #at(offset: number, length: number): number {
     if (offset < 0 || offset + length > this.payloadLength) {
       throw new LvsError(

@@ -221,6 +221,7 @@ function applyRules(
   makeRing: (record: Ring['record']) => Ring,
   network: HostNetwork,
 ): void {
+  // The trait `routed` means that the rules have ports of routed VIPs to relay.
   const families = (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
   try {
     if (families.length > 0) {

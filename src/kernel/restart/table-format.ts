@@ -80,6 +80,7 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
   mixed: optional(list(object<RuleItem<'mixed'>>(span))),
   // SNAT ports for which this host is also a real server.
   servedHere: optional(list(object<RuleItem<'servedHere'>>(span))),
+  // Ports of routed VIPs whose packets are relayed to the director that has their connection.
   routed: optional(list(object<RuleItem<'routed'>>(span))),
   // The ports of NAT servers whose replies are accepted, and those whose resets for a SYN are queued.
   answers: optional(list(object<RuleItem<'answers'>>({ network: ip, protocol, ...ports }))),

@@ -29,7 +29,7 @@ export interface AnnouncerOptions {
   readonly startTimer?: StartTimer;
 }
 
-/** Lists the host's addresses. */
+/** Lists the addresses that are on the host's interfaces now. */
 export type ListBoundVips = () => readonly Pick<VipBinding, 'vip' | 'device'>[];
 
 interface Announcement {

@@ -104,6 +104,7 @@ export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
  */
 export function isCatchAll({ verdict, conditions, isBehindReturn }: Clause): boolean {
   const isBroad = (condition: Condition): boolean => {
+    // A condition `on: 'clients'` is a match that takes only some clients, such as by source address or by rate.
     if (condition.on === '-p')
       return condition.isNegated || condition.value === 'tcp' || condition.value === 'udp';
     return condition.on === 'clients'
@@ -165,7 +166,7 @@ function findWithheld(catchAll: Clause, clauses: readonly Clause[]): Destination
 
 /**
  * Whether a rule has matches that cannot be read now, but that iptables may still have shown when our jumps were
- * placed.
+ * placed. The placeholder module `formerlyReadableModule` stands for such matches.
  */
 const isFormerlyReadableStep = ({ rule }: RuleStep): boolean => rule.modules.includes(formerlyReadableModule);
 const isFormerlyReadable = ({ path }: Clause): boolean => path.some(isFormerlyReadableStep);

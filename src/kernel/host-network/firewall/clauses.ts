@@ -69,26 +69,26 @@ export function listClauses(
 ): { readonly clauses: readonly Clause[]; readonly hasAccept: boolean } {
   const clauses: Clause[] = [];
   let hasAccept = false;
-  const add = (verdict: Clause['verdict'], reach: ReachingPackets): void =>
-    void clauses.push({ ...reach, verdict, isBehindAccept: hasAccept });
+  const add = (verdict: Clause['verdict'], packets: ReachingPackets): void =>
+    void clauses.push({ ...packets, verdict, isBehindAccept: hasAccept });
 
   /**
    * Adds the clauses of one rule, and of the chain that it jumps to.
    * @returns whether packets can return from the current chain by this rule
    */
-  const apply = (rule: ForeignRule, reach: ReachingPackets): boolean => {
+  const addRuleClauses = (rule: ForeignRule, packets: ReachingPackets): boolean => {
     const { target } = rule;
     if (target === 'RETURN') return true;
     if (isClusterRule(rule)) {
-      if (listReachableRules([rule], table).some(isDenial)) add('Unknown', reach);
+      if (listReachableRules([rule], table).some(isDenial)) add('Unknown', packets);
     } else if (table.chains.has(target)) {
       // The kernel rejects loops, but a copy that is read chain by chain can have one for a moment.
-      if (reach.path.every(({ chain }) => chain !== target)) walk(target, reach);
+      if (packets.path.every(({ chain }) => chain !== target)) walk(target, packets);
       return rule.isGoto && canReturn(rulesOf(table, target), table);
-    } else if (isDenial(rule)) add('Deny', reach);
+    } else if (isDenial(rule)) add('Deny', packets);
     else if (target === unreadableVerdict)
-      for (const verdict of ['Accept', 'Unknown'] as const) add(verdict, reach);
-    else if (!passingTargets.test(target)) add(isAccept(rule) ? 'Accept' : 'Unknown', reach);
+      for (const verdict of ['Accept', 'Unknown'] as const) add(verdict, packets);
+    else if (!passingTargets.test(target)) add(isAccept(rule) ? 'Accept' : 'Unknown', packets);
     return false;
   };
 
@@ -98,13 +98,13 @@ export function listClauses(
     for (const [index, rule] of rules.entries()) {
       if (table.isOwn(rule.target) || isIgnoredForPlacement(rule) || isRepeatedByNext(rule, rules[index + 1]))
         continue;
-      const reach = narrowByRule(remaining, { chain, index, rule });
-      if (isForClients(rule, root) && reach.destinations.length > 0 && apply(rule, reach)) {
+      const packets = narrowByRule(remaining, { chain, index, rule });
+      if (isForClients(rule, root) && packets.destinations.length > 0 && addRuleClauses(rule, packets)) {
         // A RETURN in a built-in chain sends these packets straight to its DROP policy, past our accepting jumps at the
         // end.
-        if (table.dropPolicyChains.has(chain)) add('Deny', { ...reach, isBehindReturn: true });
-        add('Return', reach);
-        remaining = withoutReturned(remaining, reach.destinations, rule);
+        if (table.dropPolicyChains.has(chain)) add('Deny', { ...packets, isBehindReturn: true });
+        add('Return', packets);
+        remaining = withoutReturned(remaining, packets.destinations, rule);
       }
       if (rule.target === 'RETURN' && chain !== root) remaining = { ...remaining, isBehindReturn: true };
       hasAccept ||= !isClusterRule(rule) && listReachableRules([rule], table).some(isAccept);
@@ -142,19 +142,21 @@ function isRepeatedByNext(rule: ForeignRule, next: ForeignRule | undefined): boo
 /** Whether a rule can match a new connection from another host. */
 function isForClients(rule: ForeignRule, root: RootChain): boolean {
   const missingOption = root === 'INPUT' ? '-o' : '-i';
-  const isElsewhere = listInterfaces(rule).some(
+  // An incoming packet has no output interface, and one in OUTPUT has no input interface, so a rule that names one
+  // cannot match.
+  const isForOtherInterface = listInterfaces(rule).some(
     ({ on, value, isNegated }) => !isNegated && (value === 'lo' || on === missingOption),
   );
-  return matchesState(rule, 'NEW') && !selectsClients(rule, 'Nobody') && !isElsewhere;
+  return matchesState(rule, 'NEW') && !selectsClients(rule, 'Nobody') && !isForOtherInterface;
 }
 
-function narrowByRule(reach: ReachingPackets, step: RuleStep): ReachingPackets {
+function narrowByRule(packets: ReachingPackets, step: RuleStep): ReachingPackets {
   const { conditions } = step.rule;
   return {
-    ...reach,
-    path: [...reach.path, step],
-    conditions: [...reach.conditions, ...conditions],
-    destinations: conditions.reduce(narrowDestinations, reach.destinations),
+    ...packets,
+    path: [...packets.path, step],
+    conditions: [...packets.conditions, ...conditions],
+    destinations: conditions.reduce(narrowDestinations, packets.destinations),
   };
 }
 

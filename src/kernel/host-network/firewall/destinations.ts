@@ -34,10 +34,10 @@ export const allDestinations: Destinations = (['TCP', 'UDP', 'SCTP'] as const).m
   ports: [0, 65535],
 }));
 
-const toPoint = (ip: IpAddress): bigint => ipToBigInt(ip) + familyRanges[ipFamily(ip)][0];
+const toAddressNumber = (ip: IpAddress): bigint => ipToBigInt(ip) + familyRanges[ipFamily(ip)][0];
 
 export function destinationsOf({ vip, protocol, port, endPort }: PortSpan): Destinations {
-  return [{ protocol, addresses: [toPoint(vip), toPoint(vip)], ports: [port, endPort] }];
+  return [{ protocol, addresses: [toAddressNumber(vip), toAddressNumber(vip)], ports: [port, endPort] }];
 }
 
 /** Returns the destinations that meet the condition of a rule. */
@@ -67,12 +67,12 @@ function parseAddresses(text: string): Interval<bigint> {
   if (first === undefined || last === undefined) return allAddresses;
   const hostBits = ipBits(ipFamily(first)) - Number.parseInt(length ?? '', 10);
   const hostMask = hostBits > 0 ? 2n ** BigInt(hostBits) - 1n : 0n;
-  return [toPoint(first) & ~hostMask, toPoint(last) | hostMask];
+  return [toAddressNumber(first) & ~hostMask, toAddressNumber(last) | hostMask];
 }
 
 /**
- * Splits an interval of addresses into networks. The family is found from the ends of the interval: unless it has all
- * addresses, a rule has named one of them.
+ * Splits an interval of addresses into networks. The address family is found from the bounds of the interval: unless it
+ * covers all addresses, at least one bound comes from an address in a rule.
  * @returns undefined for all addresses
  */
 export function listNetworks(addresses: Interval<bigint>): readonly Cidr[] | undefined {

@@ -22,7 +22,7 @@ import {
   type Destinations,
 } from './destinations.ts';
 
-export interface Finding {
+export interface FirewallFinding {
   /**
    * `FirewallClosed`: all clients are denied. `FirewallRestricts`: only some are admitted. `FirewallBypassed`: the
    * firewall admits only some, but the director lets all pass. `FirewallPassed`: the firewall admits none, but the
@@ -68,10 +68,10 @@ const destinationsOfAll = (clauses: readonly Clause[]): Destinations =>
   unite(clauses.map((rule) => rule.destinations));
 
 /** Follows the clients of one interface through INPUT. */
-export function listFindings(arrival: ArrivalContext): readonly Finding[] {
+export function listFindings(arrival: ArrivalContext): readonly FirewallFinding[] {
   const { firewall, device, passesCatchAlls } = arrival;
   const lastDenial = firewall.finalDeny ?? (firewall.dropsByPolicy ? dropPolicyClause : undefined);
-  const findings: Finding[] = [];
+  const findings: FirewallFinding[] = [];
   // The destinations whose clients an earlier rule has already accepted or denied.
   const decided: Destinations[number][] = [];
   for (const [index, clause] of [
@@ -132,7 +132,7 @@ interface ReachedDenial {
   readonly filterRules: readonly Clause[];
 }
 
-type PartialFinding = Pick<Finding, 'reason' | 'destinations' | 'choice'> & Partial<Finding>;
+type PartialFinding = Pick<FirewallFinding, 'reason' | 'destinations' | 'choice'> & Partial<FirewallFinding>;
 
 /**
  * Lists the ports to which the firewall admits only some clients, although the director lets all pass the last denial.
@@ -204,7 +204,7 @@ function listDenied(
 function describeDenial(
   { denial, reachingDestinations, filterRules }: ReachedDenial,
   { firewall, passesCatchAlls }: ArrivalContext,
-): Pick<Finding, 'denial' | 'insertArguments' | 'becomesCatchAll'> {
+): Pick<FirewallFinding, 'denial' | 'insertArguments' | 'becomesCatchAll'> {
   // The suggested ACCEPT goes before any RETURN. Behind a RETURN, it would take only some clients, and so close the
   // port for the others. It stands as high in the chains as it can without skipping a ban.
   const first =

@@ -120,6 +120,8 @@ const specialAddresses =
 
 function parseOption(option: string, match: Match<string>): Condition | ClientSelection | undefined {
   const { value, isNegated } = match;
+  // Selects everybody if the match holds for all clients, and nobody if it holds for none. A `!` in the rule inverts
+  // that.
   const everybodyIf = (holds: boolean): ClientSelection => (holds === isNegated ? 'Nobody' : 'Everybody');
   if ((option === '-s' || option === '-d') && specialAddresses.test(value)) return everybodyIf(false);
   if (sourceOptions.has(option) || (option === '--match-set' && /[ ,]src\b/.test(value)))

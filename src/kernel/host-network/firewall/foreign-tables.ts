@@ -76,6 +76,7 @@ export const isClusterRule = (rule: ForeignRule): boolean =>
   clusterChains.test(rule.target) ||
   /--mark 0x20000\/0x20000 |--match-set ovn[46]0/.test(rule.text);
 
+/** The targets by which a built-in chain jumps to kube-proxy's firewall. */
 export const kubeProxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
 
 /**

@@ -52,7 +52,10 @@ export function findLeadingNatChains({ nat }: ForeignTables): readonly NatChainN
   });
 }
 
-/** Whether a rule of INPUT can admit a packet past all later ones. */
+/**
+ * Whether a rule of INPUT can admit a packet past all later ones. The target `UNREADABLE` is our placeholder for a rule
+ * that was written with nft and looks its verdict up in a map.
+ */
 export function canAdmit(rule: ForeignRule, filter: ForeignTable): boolean {
   const leavesToPolicy = rule.isGoto || rule.target === 'RETURN';
   return (
@@ -62,8 +65,8 @@ export function canAdmit(rule: ForeignRule, filter: ForeignTable): boolean {
 }
 
 /**
- * Whether a foreign rule can end PREROUTING of the table `mangle`. Its place is ignored, because Calico moves ahead of us
- * at any time.
+ * Whether a foreign rule can accept packets in PREROUTING of the table `mangle`, so that they skip later rules. Its
+ * position is ignored, because Calico can move its rules ahead of ours at any time.
  */
 export function acceptsInMangle({ mangle }: ForeignTables): boolean {
   return listReachableRules(rulesOf(mangle, 'PREROUTING'), mangle).some(isAccept);

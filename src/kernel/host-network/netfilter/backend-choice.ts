@@ -15,7 +15,7 @@ export interface BackendUse {
   readonly hasOurs: boolean;
   /** Whether it has the chain KUBE-IPTABLES-HINT, by which the kubelet tells containers which backend the node uses. */
   readonly hasHint: boolean;
-  /** Whether a firewall there lets no client or response pass unless we open it. */
+  /** Whether the backend has a firewall that lets no client or response pass unless the director opens it. */
   readonly isClosing: boolean;
   /**
    * Whether a rule or policy that denies all the rest stops what the host forwards or sends, such as the responses of

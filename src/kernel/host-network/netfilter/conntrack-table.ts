@@ -44,7 +44,11 @@ export class ConntrackTable {
     this.#options = { ...options, protocol: NETLINK_NETFILTER };
   }
 
-  /** Lists the connections on which data can still flow, in small parts. @throws LvsError */
+  /**
+   * Lists our SNAT entries on which data can still flow, in small parts. The state `Other` means opening or closed.
+   * @param withReplicas whether to include the copies of other directors' entries
+   * @throws LvsError
+   */
   list(withReplicas: boolean): AsyncIterable<readonly ObservedSourceNat[]> {
     return dumpInBackground(this.#options, listSourceNatRequest(withReplicas), (message) => {
       const entry = decodeSourceNat(message);
@@ -118,7 +122,10 @@ export class ConntrackTable {
       }
   }
 
-  /** Creates or renews an established entry for the VRRP adverts between two hosts. @throws LvsError */
+  /**
+   * Creates or renews an ASSURED entry for the VRRP adverts between two hosts, which a full table does not evict.
+   * @throws LvsError
+   */
   assureAdverts(localAddress: IpAddress, peer: IpAddress): void {
     this.#send(assureAdvertsRequest(localAddress, peer));
   }

@@ -116,6 +116,7 @@ export class FamilyMirror {
     this.#isAnalysed = false;
   }
 
+  /** Call it before a read starts, so that only later writes count as overwriting what it returns. */
   beginRead(): void {
     this.#overwritten = byTable(() => new Set());
   }
@@ -147,7 +148,10 @@ export class FamilyMirror {
     });
   }
 
-  /** Computes the public fields and the places of our jumps from the foreign chains, if any has changed. */
+  /**
+   * Computes the public fields and the places of our jumps from the foreign chains, if any has changed.
+   * @param isLarge whether the rules are so many that the event loop needs turns in between
+   */
   *analyse(isLarge: boolean): CommandSteps<void> {
     if (this.#isAnalysed) return;
     const text = tableNames
@@ -172,8 +176,8 @@ export class FamilyMirror {
   *#store(table: TableName, names: readonly string[], chains: SavedChains): CommandSteps<void> {
     for (const [index, name] of names.entries()) {
       if (index % chainsPerStep === chainsPerStep - 1) yield [];
-      // A gate, our chain that returns some ports to a firewall, depends on the foreign rules, and so is stored and
-      // checked with them.
+      // A gate is a chain of ours that returns some ports to a firewall, and accepts the rest. It depends on the
+      // foreign rules, and so is stored and checked with them.
       if (isOwn(name) && !isGate(name)) this.#storeOwn(table, copySubstring(name), chains.get(name));
       else this.#storeForeign(table, name, chains.get(name));
     }

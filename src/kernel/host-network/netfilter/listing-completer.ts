@@ -87,8 +87,9 @@ export class ListingCompleter {
         !misprinted.includes(chainName.name),
     );
     for (const name of misprinted) {
-      // If iptables cannot list a firewall at all, we take it for one that was written with nft, and do not open it.
-      // One that iptables only misprints is not treated so: earlier releases have opened it, so it stays open.
+      // If iptables cannot list a firewall at all, we take it for one that was written with nft, and do not open our
+      // ports in it. One that iptables only misprints is not treated so, because earlier releases have opened our ports
+      // in it, and they must stay open.
       const chain = this.unreadable.printChain({ ...place, name }, false, chains.get(name));
       if (chain === undefined) chains.delete(name);
       else chains.set(name, chain);
@@ -127,8 +128,8 @@ export class ListingCompleter {
   *#listByBisection(family: IpFamily, table: TableName, names: readonly string[]): CommandSteps<SavedChains> {
     const [name = '', second] = names;
     if (second === undefined) {
-      // In the backend in which we place our jumps, a firewall that was written with nft is hidden, so that we do not
-      // open it.
+      // If our jumps go into this backend, a firewall that was written with nft is shown as if it denied nothing. Our
+      // jumps then do not bypass it, and its administrator decides which ports are open.
       const hidesNative = this.#commands.backendInUse === 'nft';
       const chain = this.unreadable.printChain({ family: nftFamilies[family], table, name }, hidesNative);
       return new Map(chain && [[name, chain]]);

@@ -80,7 +80,7 @@ const targetsByStatement: Readonly<Record<string, string>> = {
   redir: 'REDIRECT',
   reject: 'REJECT',
 };
-/** These expressions test nothing. The first six only load a value or set one. */
+/** These expressions test nothing. The first six only load or set a value. */
 const nonTestingExpressions: ReadonlySet<string> = new Set(
   'bitwise byteorder ct immediate meta payload counter log notrack'.split(' '),
 );
@@ -106,6 +106,7 @@ export function printNativeRule(message: MessageReader): PrintedRule {
 
 /** Nothing here may throw for a value of an unexpected length, because the whole chain would then seem to be gone. */
 function readExpressions(message: MessageReader) {
+  // Undefined stands for a match that cannot be printed.
   const matches: (string | undefined)[] = [];
   let loads: readonly Load[] = [];
   let verdict: Verdict | undefined;
@@ -266,6 +267,7 @@ function printStateTest(value: Buffer, mask: Buffer | undefined, isNegated: bool
 function printStates(bits: number, others: Record<string, number>, isNegated: boolean): string | undefined {
   const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, ...others });
   const names = states.flatMap(([name, bit]) => ((bits & bit) === 0 ? [] : name));
+  // `SNAT` and `DNAT` are virtual states of the conntrack match, which `-m state` cannot express on their own.
   if (names.every((name) => name.endsWith('NAT'))) return undefined;
   return `-m state ${isNegated ? '! ' : ''}--state ${names.join()}`;
 }

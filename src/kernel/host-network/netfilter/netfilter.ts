@@ -65,7 +65,7 @@ export class Netfilter {
   #backend: NetfilterBackend | undefined;
   #cachedOtherRules: OtherBackend | undefined;
   readonly #nftables: RuleMirrorOptions['nftables'];
-  /** The in-memory copy of the kernel's rules. It is created at first use. */
+  /** The in-memory copy of the kernel's rules, here called the mirror. It is created at first use. */
   #cachedMirror: RuleMirror | undefined;
   /** The desired chains of each family. */
   #layouts = emptyLayouts();
@@ -285,8 +285,8 @@ export class Netfilter {
   /**
    * Returns the rules that the kernel's chains stand for, or undefined if the chains are damaged. A serving director
    * tolerates three differences, and only sets `#isOutdated`, so that they are rewritten at once: a jump on the wrong
-   * side of a new foreign rule, the layout of an earlier release, and matches that an older iptables has lost. They
-   * must not count as damage, because repeated repairs raise an alert.
+   * side of a new foreign rule, the layout of an earlier release, and the *fragile* matches that iptables 1.8.7 loses
+   * when it saves and restores rules. They must not count as damage, because repeated repairs raise an alert.
    */
   #interpret(): PacketRules | undefined {
     const isServing = this.#queuesResets !== undefined;
@@ -328,10 +328,12 @@ export class Netfilter {
       this.#layouts[family].update(read, queuesResets);
       return this.#layouts[family].tables;
     });
+    // The trait `claims` means that the rules have the ports of some service.
     if (rules !== undefined && hasTrait(rules, 'claims')) this.#spelling = 'ours';
     return rules;
   }
 
+  // @param readsBack whether to read the rules from the kernel after the commit, to learn how iptables spells them
   *#write(rules: PacketRules, readsBack: boolean): CommandSteps<void> {
     const before = this.#rendered;
     this.#isWriting = true;
@@ -470,7 +472,11 @@ function hasSameShape(a: FamilyTables, b: FamilyTables): boolean {
   return ipFamilies.every((family) => formatShape(a[family]) === formatShape(b[family]));
 }
 
-/** Names of chains with their numbers of rules, and where the jumps are. */
+/**
+ * Formats the shape of tables, which no spelling changes: the names of chains with their numbers of rules, and where
+ * the jumps are. `isHidden` marks a jump on the wrong side of a foreign rule, and `isBypassed` one whose additional
+ * jumps are missing or misplaced.
+ */
 function formatShape(tables: RuleTables): string {
   return [...tables]
     .filter(([, { chains, jumps }]) => chains.size + jumps.length > 0)

@@ -55,8 +55,8 @@ export const kubeProxyTable = 'kube-proxy';
 /** The chains of firewalld end with a reject rule, whatever their policy is. */
 export const firewalldTable = 'firewalld';
 /**
- * Our own nftables tables. In `ring`, a director records its connections to routed VIPs, so that it can relay all
- * others.
+ * Our own nftables tables. In `ring`, a director records its connections to routed VIPs, so that it can relay the
+ * packets of all other connections to the next director.
  */
 export const ownTables = {
   services: 'lvs-operator',
@@ -103,7 +103,7 @@ export class NftablesClient {
   #queriesToSkip = 0;
   #monitor: NetlinkMonitor | undefined;
   #nextTurn: NodeJS.Immediate | undefined;
-  readonly #log = new ChangeLog();
+  readonly #changeLog = new ChangeLog();
   /** Undefined until the first dump. Notifications then keep it current, because a dump has every chain of kube-proxy. */
   #baseChains: Map<string, BaseChain> | undefined;
   /** The base chains that must be queried again, because a notification has named them. */
@@ -219,7 +219,7 @@ export class NftablesClient {
    * call. Returns `Lost` if notifications were lost, and undefined if the kernel sends none.
    */
   takeChanges(): readonly ChainChange[] | 'Lost' | undefined {
-    return this.#readEvents() ? this.#log.take() : undefined;
+    return this.#readEvents() ? this.#changeLog.take() : undefined;
   }
 
   /**
@@ -273,9 +273,9 @@ export class NftablesClient {
     const monitor = this.#monitor;
     if (monitor === undefined) return false;
     let events = 0;
-    const note = (message: MessageReader): void => {
+    const recordEvent = (message: MessageReader): void => {
       events++;
-      const chain = this.#log.add(message);
+      const chain = this.#changeLog.add(message);
       const key =
         chain === undefined ? `sets ${decodeSetEdit(message)}` : `rules ${chain.family} ${chain.table}`;
       const edits = this.#edits.get(key);
@@ -283,13 +283,13 @@ export class NftablesClient {
       if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
         this.#staleChains.set(chain.key, chain);
     };
-    const isComplete = this.#query(() => monitor.drainEvents(note, maxDatagrams)) === true;
+    const isComplete = this.#query(() => monitor.drainEvents(recordEvent, maxDatagrams)) === true;
     const hasMore = events >= maxDatagrams - 1;
     clearImmediate(this.#nextTurn);
     if (hasMore) this.#nextTurn = setImmediate(() => this.#readEvents());
     // After an overrun, the kernel drops all events until the queue is empty.
     this.#isOverrun ||= !isComplete;
-    if (this.#isOverrun) this.#log.markLost();
+    if (this.#isOverrun) this.#changeLog.markLost();
     if (this.#isOverrun && !hasMore) {
       this.#isOverrun = false;
       void this.#searchBaseChains();

@@ -61,7 +61,10 @@ export class ChangeLog {
   #isLost = false;
   #commit = 0;
 
-  /** @returns the chain that the notification is about, and whether it shows a hook */
+  /**
+   * @returns the chain that the notification is about, and whether the notification names a netfilter hook, as that of
+   * a base chain does
+   */
   add(message: MessageReader): (ChainName & { readonly key: string; readonly hasHook: boolean }) | undefined {
     const type = message.type & 0xff;
     if (type === NFT_MSG_NEWGEN) this.#commit++;

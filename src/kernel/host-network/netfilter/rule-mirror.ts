@@ -175,8 +175,8 @@ export class RuleMirror {
   }
 
   /**
-   * Turns `have` into `want`. With iptables-legacy, another program's change during the command is found only by the
-   * next full check if it keeps the number of rules.
+   * Turns the observed rules (`have`) into the desired ones (`want`). With iptables-legacy, another program may change
+   * rules during the command. If its change keeps the number of rules, only the next full check finds it.
    * @param readsBack whether our chains count as stale afterwards, so that they are read again
    * @throws LvsError LVS_NETFILTER_UNAVAILABLE
    */
@@ -222,6 +222,7 @@ export class RuleMirror {
       this.#fingerprint = fingerprint;
       this.#stale = 'All';
       if (backend === 'legacy') this.#ruleCount = probe.countLegacyRules();
+      // `Lost` means that notifications were dropped, so that any chain may have changed.
     } else if (changes === 'Lost') {
       this.#stale = 'All';
       this.#ruleCount = Number.POSITIVE_INFINITY;

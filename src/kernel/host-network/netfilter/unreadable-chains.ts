@@ -56,9 +56,9 @@ interface Edit {
   readonly searchPositions: Map<string, number>;
 }
 
-const isOwn = ({ target = '' }: PrintedRule): boolean => ownChainPattern.test(target);
+const isOwnJump = ({ target = '' }: PrintedRule): boolean => ownChainPattern.test(target);
 const isOwnOpeningJump = (rule: PrintedRule): boolean =>
-  isOwn(rule) && isOpeningJump(parseForeignRule(rule.text));
+  isOwnJump(rule) && isOpeningJump(parseForeignRule(rule.text));
 const targetOf = (text: string): string => text.slice(text.lastIndexOf(' ') + 1);
 
 export class UnreadableChains {
@@ -88,7 +88,8 @@ export class UnreadableChains {
   }
 
   /**
-   * Selects the chains that iptables has listed wrongly. A table other than `filter` is checked only if it has sets.
+   * Returns the names of the chains that iptables has misprinted. A table other than `filter` is checked only if it has
+   * sets.
    */
   listMisprinted(family: string, table: string, listed: SavedChains): readonly string[] {
     if (table !== 'filter' && !this.hasSets(family, table)) return [];
@@ -113,19 +114,21 @@ export class UnreadableChains {
     if (found === undefined || !this.#nftables.hasChain(chain)) return undefined;
     const key = formatChainName(chain);
     const base = this.#nftables.listBaseChains().find((baseChain) => formatChainName(baseChain) === key);
-    const isNative =
+    const isNativeFirewall =
       hidesNative && base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
     const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
     const lines = listLines(listed);
     const formerlyReadableHandles =
       lines.length === found.length ? undefined : this.#findFormerlyReadable(chain, found);
+    // `unreadableMatch` is a placeholder for the matches that cannot be printed. `formerlyReadableModule` replaces it
+    // in rules that iptables may still have shown when our jumps were placed.
     const print = (rule: PrintedRule, index: number): string => {
       if (formerlyReadableHandles === undefined && !isMisprinted(rule.conditions, lines[index]))
         return normalizeSpelling(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
       const writtenText = written.get(rule.handle) ?? '';
-      if (isOwn(rule))
+      if (isOwnJump(rule))
         return targetOf(writtenText) === rule.target ? writtenText : `${unreadableMatch} ${rule.text}`;
-      const text = isNative ? unreadableMatch : resolveSets(rule, chain, this.#nftables);
+      const text = isNativeFirewall ? unreadableMatch : resolveSets(rule, chain, this.#nftables);
       return formerlyReadableHandles?.has(rule.handle) === true
         ? text.replace(unreadableMatch, `-m ${formerlyReadableModule}`)
         : text;
@@ -134,7 +137,7 @@ export class UnreadableChains {
     if (!ownChainPattern.test(chain.name))
       this.#copies.set(key, { chain, rules, written, formerlyReadableHandles });
     return {
-      policy: base === undefined ? '-' : base.hasDropPolicy && !isNative ? 'DROP' : 'ACCEPT',
+      policy: base === undefined ? '-' : base.hasDropPolicy && !isNativeFirewall ? 'DROP' : 'ACCEPT',
       text: rules.map(({ text }) => `-A ${chain.name} ${text}\n`).join(''),
     };
   }
@@ -198,7 +201,7 @@ export class UnreadableChains {
     const known = new Set(copy.rules.map(({ handle }) => handle));
     // Handles rise in the order of the commands.
     const newJumps = (this.#dump(chain) ?? [])
-      .filter((rule) => isOwn(rule) && !known.has(rule.handle))
+      .filter((rule) => isOwnJump(rule) && !known.has(rule.handle))
       .toSorted((a, b) => Number(a.handle - b.handle));
     if (newJumps.length === added.length)
       newJumps.forEach(({ handle }, index) => written.set(handle, added[index] ?? ''));
@@ -231,8 +234,8 @@ export class UnreadableChains {
         return (
           jump !== undefined &&
           previous !== undefined &&
-          isOwn(jump) &&
-          !isOwn(previous) &&
+          isOwnJump(jump) &&
+          !isOwnJump(previous) &&
           !present.has(previous.handle)
         );
       };
@@ -262,7 +265,12 @@ export class UnreadableChains {
     for (const rule of reached) {
       const { target: name, isIptablesFirewall } = rule;
       if (isIptablesFirewall) return true;
-      if (name === undefined || seen.has(name) || isOwn(rule) || isClusterRule(parseForeignRule(rule.text)))
+      if (
+        name === undefined ||
+        seen.has(name) ||
+        isOwnJump(rule) ||
+        isClusterRule(parseForeignRule(rule.text))
+      )
         continue;
       seen.add(name);
       if (this.#nftables.hasChain({ ...chain, name }))

@@ -47,6 +47,7 @@ export class BfdPorts {
     this.#nftables = nftables;
   }
 
+  /** Creates or repairs the rules for these routers. An empty list removes them. */
   keep(routers: readonly IpAddress[]): void {
     if (routers.length > 0 && this.#callsToSkip-- > 0) return;
     for (const family of ipFamilies) {

@@ -27,8 +27,9 @@ const metaKeys = { mark: 3, iifname: 6, oifname: 7, l4proto: 16 } as const;
 const conntrackKeys = { state: 0, direction: 1, status: 2, mark: 3, port: 12, IPv4: 20, IPv6: 22 } as const;
 
 /**
- * `keyType` is nft's number for the type of an address, by which it prints a set. `length` is that of an address, and
- * `source`, `destination` and `ttl` are offsets in the IP header. `icmp` is the family's protocol number for ICMP.
+ * `protocol` is the family's number in netfilter (NFPROTO). `keyType` is nft's number for the type of an address, by
+ * which it prints a set. `length` is that of an address, and `source`, `destination` and `ttl` are offsets in the IP
+ * header. `icmp` is the family's protocol number for ICMP.
  */
 export const families = {
   IPv4: { name: 'ip', protocol: 2, keyType: 7, length: 4, source: 12, destination: 16, ttl: 8, icmp: 1 },
@@ -94,6 +95,7 @@ export function compare(operator: Operator, bytes: Uint8Array): Attribute {
 export const isIn = (set: string): Attribute => expression('lookup', set, firstRegister);
 export const isNotIn = (set: string): Attribute =>
   expression('lookup', set, firstRegister, undefined, undefined, NFT_LOOKUP_F_INV);
+/** Looks the register up in a verdict map, and applies the verdict that it finds, as `vmap` does in nft. */
 export const followMap = (set: string): Attribute =>
   expression('lookup', set, firstRegister, NFT_REG_VERDICT);
 

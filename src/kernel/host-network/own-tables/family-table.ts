@@ -29,6 +29,10 @@ const keysOf = (parts: readonly TablePart[]): readonly string[] => parts.map(({ 
 export class FamilyTable {
   readonly #nftables: Nftables;
   readonly #table: Table;
+  /**
+   * The state after our last commit: the keys of the parts, the rules, and how many edits of the table had been
+   * counted.
+   */
   #written:
     { readonly keys: readonly string[]; readonly rules: PacketRules; readonly edits: number } | undefined;
   /** How many elements of verdict maps lead to each chain. */

@@ -38,7 +38,7 @@ import { nftablesChains } from '../own-chains.ts';
 
 const ESTABLISHED = 2;
 const RELATED = 4;
-const isKnown = matchConntrack('state', ESTABLISHED | RELATED);
+const isEstablishedOrRelated = matchConntrack('state', ESTABLISHED | RELATED);
 const afterMangle = { type: 'filter', hook: 'prerouting', priority: -149 } as const;
 /** Between the table `filter` and IPVS. */
 const afterFilter = { type: 'filter', hook: 'input', priority: 91 } as const;
@@ -63,6 +63,7 @@ export const clearMarksPart: TablePart = {
       rules: [
         [...matchMark(0), accept],
         [...matchInterface('oifname', '==', 'lo'), accept],
+        // The marks of services, of services for networks, of services from version 0.1.0, and of clients on this host.
         ...[
           matchMarks(serviceMarkBase, serviceMarkMask & ~policyBits),
           matchMarks(interceptMarks.first, interceptMarks.mask & ~policyBits),
@@ -85,7 +86,7 @@ export function formerMasterPart(family: IpFamily, devices: readonly string[]): 
     lookUpPorts(setPrefix, family).map((isRelayed) => [
       ...matchInterface('iifname', '==', device),
       ...isRelayed,
-      ...isKnown,
+      ...isEstablishedOrRelated,
       ...matchLocalDestination('!='),
       ...setMark(vrrpRelayMarks.here),
     ]),
@@ -106,8 +107,9 @@ export function formerMasterPart(family: IpFamily, devices: readonly string[]): 
 
 /**
  * Sets the service's mark on the open connections of transparent caches, because Calico accepts their packets before
- * the rules of intercept-rules.ts can. With the action `Serve`, IPVS gets all connections, with `Route` none, and
- * otherwise only its open TCP connections.
+ * the rules of intercept-rules.ts can. An `Interception` describes a service that catches the traffic for whole
+ * networks. With its action `Serve`, IPVS gets all connections, with `Route` none, and otherwise only its open TCP
+ * connections.
  */
 export function interceptedPart(interceptions: readonly Interception[]): TablePart {
   const active = interceptions.filter(({ action }) => action !== 'Route');

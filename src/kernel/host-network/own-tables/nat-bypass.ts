@@ -69,10 +69,10 @@ const isProbe = [
 ];
 
 /** Translates an address to itself, so that no later nat chain changes it. */
-export function translateToItself(family: IpFamily, which: keyof typeof natTypes): Rule {
+export function translateToItself(family: IpFamily, direction: keyof typeof natTypes): Rule {
   return [
-    loadAddress(family, which),
-    expression('nat', natTypes[which], families[family].protocol, firstRegister),
+    loadAddress(family, direction),
+    expression('nat', natTypes[direction], families[family].protocol, firstRegister),
   ];
 }
 
@@ -94,7 +94,8 @@ export function natBypassPart(bypass: NatBypassOptions): TablePart {
     sets: [addressSet('vips'), ...(bypass.hasPorts ? portSets('') : [])],
     chains: listChains(bypass),
     listElements: ({ vips, claims, sharedVips, openVips }) => {
-      // Addresses that other programs use too keep their DNAT, as they do in our iptables rules.
+      // Addresses that other programs use too (`sharedVips`) keep their DNAT, as they do in our iptables rules. On a
+      // VIP that leaves its unclaimed ports to the host (`openVips`), only the claimed ports are matched.
       if (sharedVips.length > 0) return [];
       return openVips.length > 0
         ? claims.flatMap((claim) => portElements('', claim))

@@ -47,7 +47,8 @@ const capacities: Readonly<Record<RingSet, number>> = {
 export const nameSet = (set: RingSet): string => `tcp-${set}`;
 
 export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
-  // With `Both`, ipsets still decide about each packet, and these sets are only being filled.
+  // `ring.record` is the kind of sets in which this director records connections. With `Both`, ipsets still decide
+  // about each packet, and these nftables sets are only being filled.
   const transitions = listTransitions(ring, makeNftablesTerms(family), ring.record === 'Both');
   return {
     sets: ringSets.map((set) => ({ name: nameSet(set), keyParts: ['mark'], capacity: capacities[set] })),

@@ -76,14 +76,21 @@ export class RingTable {
     return !isUpdatedInPlace;
   }
 
-  /** @returns whether the kernel has accepted all */
+  /**
+   * Records connections in the table's sets.
+   * @returns whether the kernel has accepted all
+   */
   add(entries: readonly RingEntry[]): boolean {
     return [...Map.groupBy(entries, ({ vip }) => ipFamily(vip))].every(([family, familyEntries]) =>
       this.#nftables.commit(encodeElements(tableOf(family), 'NEWSETELEM', familyEntries.map(ringElement))),
     );
   }
 
-  /** @returns Infinity for more than a few thousand @throws LvsError */
+  /**
+   * Counts the recorded connections in one state, such as `open` or `closing`.
+   * @returns Infinity for more than a few thousand
+   * @throws LvsError
+   */
   count(state: RingState, family: IpFamily): number {
     if (this.#readHandle(family) === undefined) return 0;
     const connection = NetlinkConnection.open(this.#nftables.socketOptions);

@@ -111,6 +111,7 @@ export class ServiceTable {
 
 const canMasquerade = (chain: BaseChain): boolean => chain.canMasquerade;
 
+/** Chooses the parts that enforce source ranges, reject unclaimed ports, do SNAT, and keep client addresses. */
 function chooseParts(
   rules: PacketRules,
   family: IpFamily,
@@ -133,7 +134,8 @@ function chooseParts(
 
 /**
  * Chooses where one set lookup in nftables replaces the walk through our iptables chains for a new connection. It may
- * do so only where it gives the same result, and hides no connection from a rule of another program.
+ * do so only where it gives the same result, and hides no connection from a rule of another program. On the
+ * `keptUplinks` the lookup keeps foreign DNAT away from our services, and with `translates` it does their SNAT.
  */
 function chooseShortcuts(
   rules: PacketRules,
@@ -159,6 +161,7 @@ function chooseShortcuts(
   };
 }
 
+/** Chooses the parts that set or clear our packet marks where a pod network interferes with them. */
 function chooseMarkParts(
   rules: PacketRules,
   family: IpFamily,
@@ -179,6 +182,10 @@ function chooseMarkParts(
   return parts;
 }
 
+/**
+ * Chooses the part that keeps the NAT rules and INVALID drops of other nftables tables away from VIPs, if one is
+ * needed.
+ */
 function chooseBypass(
   rules: PacketRules,
   family: IpFamily,

@@ -24,6 +24,7 @@ const beforeSnat = { type: 'nat', hook: 'postrouting', priority: 99 } as const;
 const afterSnat = { ...beforeSnat, priority: 101 } as const;
 const setPrefix = 'snat-';
 
+/** Returns the rules that masquerade connections whose original destination is in the set of SNAT ports. */
 function renderSnatRules(family: IpFamily, protocols: readonly PortSpan['protocol'][]): readonly Rule[] {
   const masquerade = expression('masq', NF_NAT_RANGE_PROTO_RANDOM_FULLY);
   return [
@@ -41,13 +42,15 @@ function renderSnatRules(family: IpFamily, protocols: readonly PortSpan['protoco
 }
 
 /**
- * Where one lookup in the set of SNAT ports saves a new TCP connection the walk through our iptables chains. Those
- * chains stay, and take over if this table is deleted. UDP has no shortcut, because our iptables SNAT leaves the
- * datagrams of one-packet scheduling (`onePacket`) to the rules of other programs.
+ * Says which work the nftables set of SNAT ports does ahead of our iptables chains, so that a new TCP connection costs
+ * one lookup instead of a walk through those chains. The chains stay, and take over if our nftables table is deleted.
+ * UDP has no shortcut, because our iptables SNAT leaves the datagrams of one-packet scheduling (`onePacket`) to the
+ * rules of other programs.
  */
 export interface NatShortcuts {
   /**
-   * The interfaces on which the set keeps foreign DNAT away from the service, in place of our iptables chain LVS-KEEP.
+   * The interfaces on which the set keeps the DNAT rules of other programs away from a service, in place of our
+   * iptables chain LVS-KEEP. The destination is translated to itself, so that no later chain changes it.
    */
   readonly keptUplinks: readonly string[];
   /** Whether the set does the SNAT, in place of our iptables chain LVS-SNAT. */

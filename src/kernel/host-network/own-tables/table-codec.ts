@@ -36,7 +36,10 @@ const NFT_SET_TIMEOUT = 0x10;
 const NFT_SET_EVAL = 0x20;
 const NFT_DATA_VERDICT = 0xffffff00;
 const hooks = { prerouting: 0, input: 1, forward: 2, output: 3, postrouting: 4 } as const;
-/** The numbers by which nft prints a key. Each of these parts takes four bytes. */
+/**
+ * The numbers of nft's data types, from which it learns how to print the key of a set. Each of these parts of a key
+ * takes four bytes.
+ */
 const keyTypes = { protocol: 12, port: 13, mark: 19 } as const;
 /** An attribute holds at most 64 KiB. */
 const elementsPerMessage = 500;
@@ -87,7 +90,9 @@ export interface SetDefinition {
 export interface SetElement {
   readonly set: string;
   readonly key: Uint8Array;
+  /** In a map, the chain to which the element leads. */
   readonly target?: Chain | undefined;
+  /** The time after which the element expires. */
   readonly seconds?: number;
 }
 

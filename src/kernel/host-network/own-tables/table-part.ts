@@ -25,6 +25,7 @@ export interface TablePart extends TableContents {
   listElements(rules: AddressRules): readonly SetElement[];
 }
 
+/** Defines a set whose key is only an IP address. `keyParts` lists what follows the address in a key. */
 export const addressSet = (name: string): SetDefinition => ({ name, keyParts: [] });
 
 export function addressElements(set: string, vips: readonly IpAddress[]): readonly SetElement[] {

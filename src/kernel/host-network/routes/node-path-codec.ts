@@ -102,6 +102,7 @@ export function setRouteRequest(ip: IpAddress, link: Link): RouteRequest {
       writer.u8(ipBits(ipFamily(ip)));
       writer.zeros(2);
       writer.u8(RT_TABLE_MAIN);
+      // Our own protocol number, which marks the route as ours.
       writer.u8(vipAddressProtocol);
       writer.u8(ipFamily(ip) === 'IPv4' ? RT_SCOPE_LINK : 0);
       writer.u8(RTN_UNICAST);

@@ -24,7 +24,7 @@ import {
 
 /**
  * The rtnetlink messages for the tunnel and the routes by which directors relay the packets of routed VIPs to each
- * other (`ring-routes.ts`).
+ * other (`ring-routes.ts`). The directors form a ring, and a `RingHop` has the addresses of one of them.
  */
 
 // include/uapi/linux/if_link.h, neighbour.h and rtnetlink.h

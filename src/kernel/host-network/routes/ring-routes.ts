@@ -65,8 +65,8 @@ export function keepRingRoutes(route: RingRoute | undefined, host: RoutingHost):
         host,
         [
           setNeighbourRequest(gateway, next.hardwareAddress, link),
-          // A host that does not forward this family relays copies by the target TEE, which looks its gateway up
-          // without the mark.
+          // A host that does not forward this family (`copies`) relays copies of the packets by the iptables target
+          // TEE. TEE looks its gateway up without the mark, so the gateway needs a route outside our table.
           ...(copies.includes(family) ? [withTunnelMtu(setRouteRequest(gateway, link))] : []),
           withTunnelMtu(replaceRouteRequest(family, { table, link, gateway })),
         ],

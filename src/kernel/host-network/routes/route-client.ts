@@ -346,7 +346,10 @@ export class RouteClient {
     }
   }
 
-  /** A *node path* is the way on which directors reach the pods of one director past its IPVS; see node-paths.ts. */
+  /**
+   * A *node path* is the pair of macvlan interfaces through which directors reach the pods of one director past its
+   * IPVS; see node-paths.ts.
+   */
   listNodePaths(): NodePaths | undefined {
     return readNodePaths(this.#nodePathHost);
   }
@@ -375,6 +378,9 @@ export class RouteClient {
     make();
   }
 
+  /**
+   * Keeps local routes for exactly these VIPs, so that the host accepts their packets even while no device has them.
+   */
   keepLocalRoutes(vips: readonly IpAddress[]): void {
     const make = () => keepLocalRoutes(vips, this.#connection);
     this.guard.keep('localRoutes', vips.length > 0 ? make : undefined);

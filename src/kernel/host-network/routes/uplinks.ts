@@ -55,6 +55,9 @@ export function missingLinkError(binding: VipBinding): LvsError {
   );
 }
 
+/**
+ * Whether an address puts its link into a subnet. Our own VIPs, single-host prefixes and link-local addresses do not.
+ */
 function isSubnetMember(address: ObservedAddress): boolean {
   return (
     address.protocol !== vipAddressProtocol &&

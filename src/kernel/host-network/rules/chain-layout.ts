@@ -137,6 +137,7 @@ export class ChainLayout {
     return {
       ...settings,
       host,
+      // An example of a trait is `sourceNat`: the address has ports with SNAT.
       anyAddressHas: (trait) => this.#index.traits.has(`${settings.family} ${trait}`),
       usesConntrack: isConntrackInUse(normalizedRules, settings.family),
       isTreeInUse: (dispatch) => this.#trees.get(dispatch) !== undefined,

@@ -71,6 +71,10 @@ export const untrackedTree: AddressDispatch = {
   },
 };
 
+/**
+ * Returns the rules of the table `raw`: the entry to `untrackedTree`, and the exemption of health checks from
+ * conntrack.
+ */
 export function renderUntracked({
   host: { uplinks = [] },
   hasForeignRules,
@@ -80,6 +84,7 @@ export function renderUntracked({
   const untracked = renderTreeRoot(
     untrackedTree,
     uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${untrackedTree.root}` })),
+    // An address is `untracked` if some of the traffic to its services need not be tracked by conntrack.
     anyAddressHas('untracked') ? [] : [trackNonSynRule],
   );
   if (untracked === undefined || !hasForeignRules.PREROUTING) return untracked;

@@ -21,11 +21,12 @@ import { nameChain, type Chains, type AddressDispatch } from './chain-parts.ts';
 import { splitByPort } from './port-tree.ts';
 
 /**
- * Dispatches a packet to the rules of its address, in at most `fanOut` rules per level.
+ * Dispatches a packet to the rules of its address, in at most `fanOut` (8) rules per level. The chains follow a radix
+ * tree of the addresses.
  *
  * ```
  * LVS-GUARD ── 192.0.2.0/29 ──▶ LVS-GUARD-<digest> ── 192.0.2.1/32 ──▶ LVS-GUARD-<digest>1 (the VIP's rules)
- *           └─ 192.0.2.8/29 ──▶ …
+ * LVS-GUARD ── 192.0.2.8/29 ──▶ …
  * ```
  *
  * A chain is named after its prefix, so a new address renames no chain but those of its siblings. Siblings that are
@@ -34,6 +35,7 @@ import { splitByPort } from './port-tree.ts';
  * Pools hand out consecutive addresses. If all addresses of a prefix are treated alike, one rule serves that block.
  */
 export type RulesByAddress = AddressMap<readonly string[]>;
+/** A node of the radix tree. Its `digits` are the prefix that its addresses share, and `size` is their number. */
 type Branch = NonNullable<RulesByAddress>;
 
 /**
@@ -129,6 +131,7 @@ function renderBranch(dispatch: AddressDispatch, node: Branch, name: string): Ch
     if (size > 1 && !isBlock(entry)) return `${match} -g ${nameChain(dispatch.root, digits)}`;
     const leaf = splitByPort(dispatch, address, value);
     for (const [chain, portRules] of leaf.chains) chains.set(chain, portRules);
+    // With `isInline`, the rules of each address stand in the root chain itself, as long as the tree has few addresses.
     if (dispatch.isInline === true && isRoot && node.size <= fanOut)
       return leaf.rules.map((rule) => `${match} ${rule}`);
     const rulesKey = leaf.rules.join('\n');

@@ -35,6 +35,7 @@ interface JumpPlaces extends Pick<ExtraJumpPlaces, 'earlyAcceptPosition' | 'open
 /** Calico and kube-router move their rules back to the top of a chain, so no jump of ours moves ahead of them. */
 const staysFirst = (rule: ForeignRule): boolean =>
   isCalicoRule(rule) || (rule.target.startsWith('KUBE-ROUTER-') && isClusterRule(rule));
+/** Extra jumps are the copies of our jumps at openings, and the early jumps to LVS-GUARD (extra-jumps.ts). */
 const withoutExtraJumps = (rules: readonly ForeignRule[]): readonly ForeignRule[] =>
   rules.filter(({ text }) => !isExtraJump(text));
 

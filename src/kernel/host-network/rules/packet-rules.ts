@@ -211,8 +211,10 @@ const traitsByChain: Readonly<Record<HostChainName, readonly AddressTrait[]>> = 
 
 /**
  * Sorts the fields, and omits those that no address needs. `passing` and `ring` describe the relay between directors,
- * for VRRP and for routed VIPs. `direct` ports have only DR and TUN servers. With `leavesFirewall`, we do not open the
- * host's firewall, and `hasNodePaths` says that directors reach each other's pods past IPVS.
+ * for VRRP and for routed VIPs. `direct` ports have only DR and TUN servers, and `directTracking` says which of their
+ * packets get the conntrack state NEW. `interceptions` are the services for whole networks. The messages of
+ * `untrackedPeers` bypass conntrack. With `leavesFirewall`, we do not open the host's firewall, and `hasNodePaths` says
+ * that directors reach each other's pods past IPVS.
  */
 function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideRules {
   const hasVips = isCounted(traits, 'vips');

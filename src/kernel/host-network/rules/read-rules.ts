@@ -81,6 +81,8 @@ export function readRuleTables(
       const observedTables = withoutVrrpNotrack(observed[family]);
       const hasQueue = queuesResets ?? observedTables.get('filter')?.chains.has(resetQueueChain);
       const rendered = withKubeProxyCalls(toPlainTables(render(rules, family, hasQueue)), observedTables);
+      // Version 0.7.0 sent more resets of servers to NFQUEUE (`withAllRefusalsQueued`). `toFormerLayout` gives the
+      // rules of version 0.6.0.
       if (
         isSameRuleTables(rendered, observedTables) ||
         isSameRuleTables(withAllRefusalsQueued(rendered), observedTables)
@@ -134,7 +136,8 @@ function readTree(tables: RuleTables, dispatch: AddressDispatch): AddressRuleLis
 }
 
 /**
- * Recovers each per-address list of `PacketRules` from the address tree that it is rendered into. The names of the
+ * Recovers each per-address list of `PacketRules` from the address tree that it is rendered into. The *guard* tree has
+ * every VIP, and rejects the ports that no service claims and the clients outside the source ranges. The names of the
  * lists are fixed by a state file, and ../types.ts explains them. For example, `acceptedFirst` has the ports that
  * bypass kube-proxy's firewall, `answers` the reply ports of NAT servers, and `mixed` the SNAT ports that are not
  * relayed.

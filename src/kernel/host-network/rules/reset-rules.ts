@@ -25,8 +25,9 @@ export function toQueue(name: keyof typeof queueNumbers): string {
 }
 
 /**
- * Queues the resets from the ports of NAT servers, in a tree of chains that branches by the servers' network. Without a
- * queue, the rules only record the ports, so that they can be read back.
+ * Queues the resets from the ports of NAT servers (`refusals`), in a tree of chains that branches by the servers'
+ * network. If resets are not to be queued (`queuesResets` is false), the rules only record the ports, so that they can
+ * be read back from the kernel.
  */
 export const refusalTree: AddressDispatch = {
   table: 'mangle',
@@ -72,8 +73,9 @@ export function renderForwardedResets(rules: FamilyRules): RuleTable | undefined
     '-m conntrack --ctstatus ASSURED -j RETURN',
     '-m conntrack --ctstate DNAT -j RETURN',
   ];
-  // `plainNat` is a TCP port with NAT servers and without SNAT. That is known only beside the DNAT rules of other
-  // programs, so elsewhere every TCP port without SNAT counts.
+  // `anyAddressHas` tells whether any address of this family has a certain kind of port. `plainNat` is a TCP port with
+  // NAT servers and without SNAT. Such ports are known only while PREROUTING has DNAT rules of other programs;
+  // otherwise every TCP port without SNAT counts.
   const hasNatWithoutSnat = anyAddressHas(hasForeignRules.PREROUTING ? 'plainNat' : 'tcpWithoutSourceNat');
   const preamble = [
     `-p tcp -m tcp --tcp-flags ACK NONE ${toQueue('answers')}`,

@@ -91,7 +91,11 @@ export const ringTree: AddressDispatch = {
       : [...matchPorts(routed), ...icmpErrors[family]].map((match) => `${match} -g ${chains.classify}`),
 };
 
-/** The ring of a host that is about to get its VIPs. Routers may move connections to it before it knows any member. */
+/**
+ * Returns the ring of a host that is about to get its VIPs. Routers may move connections to it before it knows any
+ * member.
+ * @param record the kind of sets that record the connections: those of nftables, ipsets, or both
+ */
 export function makeJoiningRing(
   uplinks: readonly { readonly name: string }[],
   { tcp, tcpFin }: Readonly<Record<'tcp' | 'tcpFin', number>>,
@@ -215,6 +219,7 @@ function renderSending({ members, copies }: Ring, family: IpFamily): RuleTable {
   };
 }
 
+/** Renders the rules that accept matching packets in a built-in chain of `filter`. */
 function renderAccepting(chain: string, matches: readonly string[]): RuleTable {
   return {
     chains: new Map([[chains.accept, ['-j ACCEPT']]]),
@@ -258,6 +263,7 @@ function renderTunnelInput(hasPorts: boolean): RuleTable {
   };
 }
 
+/** Reads the ring back from our iptables rules, so that a restarted director continues with it. */
 export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring | undefined {
   const familyTables = [tables.IPv4, tables.IPv6];
   const rulesOf = (table: TableName, chain: string, among = familyTables): readonly string[] =>

@@ -43,7 +43,9 @@ export interface RingRuleTerms<Term> {
   readonly isIn: (set: RingSet) => Term;
   readonly isNotIn: (set: RingSet) => Term;
   readonly hasTtlBelow: (ttl: number) => Term;
-  /** An ICMP error gets the hash of the connection that it is about. */
+  /**
+   * Puts the hash of the packet's connection into its mark. An ICMP error gets that of the connection that it is about.
+   */
   readonly hash: Term;
   readonly unmark: Term;
   readonly add: (set: RingSet, seconds: number) => Term;

@@ -129,9 +129,9 @@ export const leaveToHostRule = '-j RETURN';
  * server arrive on its ephemeral port. On VIPs with a UDP service, these ports are left to the host, unless a service
  * with source ranges has them.
  *
- * Nothing is rejected on an address that other programs of the host use (`sharedVips`), because one could be its SSH
- * server. On a VIP that leaves its unclaimed ports to the host (`openVips`), only the clients that source ranges
- * exclude are rejected.
+ * Nothing is rejected on an address that other programs of the host use (`sharedVips`), because one of those programs
+ * could be its SSH server. On a VIP that leaves its unclaimed ports to the host (`openVips`), only the clients that
+ * source ranges exclude are rejected.
  */
 export const guardTree: AddressDispatch = {
   table: 'filter',
@@ -300,7 +300,10 @@ function renderOpenOutput({ opensFirewall, renderTreeRoot }: FamilyRules): RuleT
   };
 }
 
-/** `answers` is the queue for resets and ICMP errors, as opposed to the one for refusals of NAT servers. */
+/**
+ * Sends a packet to the NFQUEUE `answers`, which is for the host's own resets and ICMP errors. The resets with which
+ * NAT servers refuse connections have another queue.
+ */
 const toResetQueue = toQueue('answers');
 
 /**

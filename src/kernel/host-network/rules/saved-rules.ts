@@ -97,6 +97,8 @@ function placeJumps(
     findJumpPlaces(filter);
   const extraJumpPlaces = { ...places, present };
   const isBypassed = !areExtraJumpsInPlace(extraJumpPlaces, foundJumps);
+  // A jump behind kube-proxy's firewall is on the wrong side (`isHidden`) only if a Service bypasses that firewall.
+  // Otherwise it is merely noted (`isBehindProxy`).
   const behindProxyFlag = foundJumps.some(({ rule }) => rule === proxyBypassJump)
     ? 'isHidden'
     : 'isBehindProxy';

@@ -64,8 +64,9 @@ export const vrrpRelayTree: AddressDispatch = {
 
 /**
  * Renders the relay rules for the table `mangle`. `host.passing` has the other directors and the interfaces towards
- * them. The chain that sets service marks comes second, because a packet that is relayed must not get one. A packet
- * that is delivered locally gets its service mark after routing.
+ * them. The chain that sets the firewall marks of services (`markTree`) comes after the relay's chains, because a
+ * packet that is relayed must not get such a mark. A packet that is delivered locally gets its service mark after
+ * routing.
  */
 export function renderVrrpRelay({
   host: { passing: relay },

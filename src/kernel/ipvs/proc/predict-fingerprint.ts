@@ -15,9 +15,10 @@ export interface TableChange {
 }
 
 /**
- * Computes the fingerprint that /proc/net/ip_vs must have after our own operations, from the one it had before. A
- * fingerprint that is read after our change would include changes by other programs, and so hide them. A comparison
- * with the predicted fingerprint shows them.
+ * Computes the fingerprint that /proc/net/ip_vs must have after our own operations, from the one it had before. The
+ * fingerprint is the sum of the hashes of the file's lines, so a line can be added or subtracted. A fingerprint that is
+ * read after our change would include changes by other programs, and so hide them. A comparison with the predicted
+ * fingerprint shows them.
  *
  * @param before a result of `ipvsTableFingerprint`.
  * @returns undefined when it cannot be predicted: the kernel prints the timeout of a persistent service in clock ticks,
@@ -41,7 +42,10 @@ export function predictTableFingerprint(before: string, changes: Iterable<TableC
   return sum.format();
 }
 
-/** Visits the hash of every line of a service, except for real servers that are the same objects in `unchanged`. */
+/**
+ * Visits the hash of every line of a service, except for real servers that are the same objects in `unchanged`. `a` and
+ * `b` are the two halves of a hash.
+ */
 function forEachLine(
   line: string,
   service: Service,
