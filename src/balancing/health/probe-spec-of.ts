@@ -28,6 +28,7 @@ export function probeSpecOf(check: HealthCheckSpec): ProbeSpecResult {
   const spec = { type, settings: check[type], tls: healthCheckTls(check)[0]?.[1] } as ProbeSpec;
   const problem = problemsOf(check).find(({ message }) => message !== undefined);
   if (problem?.message === undefined) return { ok: true, spec };
+  // A DNS probe can still run if an expected record is invalid.
   return { ok: false, path: problem.path, message: problem.message, ...(type === 'dns' && { spec }) };
 }
 

@@ -25,7 +25,7 @@ export interface FetchedTls {
   readonly clientCertificate?: { readonly certificate: string; readonly key: string } | undefined;
 }
 
-/** Objects in the namespace of the check. */
+/** The Secrets or ConfigMaps to which the TLS settings of a check refer. They are in the namespace of the check. */
 export interface TlsReferences {
   readonly caBundle: HealthCheckTls['caBundleRef'];
   readonly clientCertificate: HealthCheckTls['clientCertificateRef'];
@@ -57,7 +57,7 @@ export interface MarkedRoute {
   readonly linkIndex?: number | undefined;
 }
 
-/** A spec, a target and an interval. Checks for which all three are equal share one probe. */
+/** What is sent, where to, and how often. Health checks for which all of this is equal share one probe. */
 export interface Probe {
   readonly target: Target;
   readonly spec: ProbeSpec;

@@ -26,7 +26,7 @@ export { defaultQuorum, isPanicking, isQuorumMet, type QuorumPolicy } from './po
 export { Ramp, type RampedWeights, type RampSettings, type Weights } from './policy/ramp.ts';
 export { Damper } from './policy/damper.ts';
 export { negligibleConnections, type RampReading } from './policy/ramp-server.ts';
-export { rampWeight } from './policy/slow-start.ts';
+export { slowStartWeight } from './policy/slow-start.ts';
 export { isForbiddenTarget } from './probes/target-guard.ts';
 export { describeCheck, describeResult } from './describe-check.ts';
 export { probeSpecOf } from './probe-spec-of.ts';

@@ -35,6 +35,7 @@ export interface DirectorPollerOptions {
 interface PollState {
   readonly director: PolledDirector;
   readonly agent: Agent;
+  /** Maps the director's monotonic clock to the wall clock of this process. */
   readonly clock: DirectorClock;
   readonly abort: AbortController;
   isPending: boolean;

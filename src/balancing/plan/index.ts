@@ -2,11 +2,11 @@
  * plan: computes the desired state of the kernel, and the changes that lead there.
  *
  * Owns every rule that involves two objects (pools, conflicts, families, ports), the allocations that must stay stable
- * (VIPs, marks, port owners), the comparison with the kernel, the order of changes, drains, and the detection of
- * conflicting writers. Promises pure functions: the same input gives the same result, equal states give no change, a
- * service is never deleted and recreated, foreign entries are never touched, and an invalid object never causes another
- * to be rejected. Refuses sockets, files, timers, the clock and state: time and caches are arguments, and `director`
- * does the I/O.
+ * (VIPs, firewall marks, port owners), the comparison with the kernel, the order of changes, drains, and the detection
+ * of conflicting writers. Promises pure functions: the same input gives the same result, equal states give no change,
+ * an IPVS service is never deleted and recreated, the kernel entries of other programs are never touched, and an
+ * invalid object never causes another to be rejected. Refuses sockets, files, timers, the clock and state: time and
+ * caches are arguments, and `director` does the I/O.
  */
 export { listAnnouncingPools } from './addresses/kept-addresses.ts';
 export {
@@ -59,7 +59,7 @@ export {
 } from './real-servers/endpoint-state.ts';
 export { applyAdvisedWeights, type AdvisedWeights } from './desired/advised-weights.ts';
 export { followsLoadWithoutCluster } from './needs-cluster.ts';
-export { joinPorts } from './real-servers/port-join.ts';
+export { matchServerPorts } from './real-servers/port-join.ts';
 export { effectiveWeightOf, advisedWeightUnit } from './real-servers/effective-weight.ts';
 export { addVipProbes } from './checks/vip-probes.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';

@@ -264,7 +264,10 @@ export interface Uplink {
  */
 export type AddressRecords = Readonly<Record<string, VirtualAddressSpec>>;
 
-/** Allocations that must stay stable across reconciles. A director stores them in its state file. */
+/**
+ * Allocations that must stay stable across reconciles. A director stores them in its ledger, which this file calls the
+ * state file.
+ */
 export interface Allocations {
   readonly addresses: AddressRecords;
   /**

@@ -20,7 +20,10 @@ const missingToleranceMs = 60_000;
 /** The first sample of a server may take two scrapes and one query, each a minute apart. */
 export const firstSampleMs = 180_000;
 
-/** Turns the state of a pool's sources into a warning, once an input has been missing for too long. */
+/**
+ * Turns the state of the load sources of one VirtualService into a warning, once an input has been missing for too
+ * long.
+ */
 export class SourceWatch {
   readonly #policy: WeightPolicySpec | undefined;
   #missingSinceMs: ReadonlyMap<string, number> = new Map();
@@ -73,7 +76,8 @@ function listFaults(
       `The weights lack connection counts. ${countersFailure ?? notCountedMessage}`,
     );
   const isFailing = metricsFailure !== undefined && hasLasted('metrics');
-  // A source that responds again gets new time to deliver.
+  // While the whole source fails, the timers of single servers are dropped. So when the source responds again, each
+  // server gets the full time to deliver a sample.
   const unreported = (isFailing ? [] : samples).filter(({ title, isNew, rejection }) =>
     hasLasted(`sample of ${title}`, isNew && rejection === undefined ? firstSampleMs : missingToleranceMs),
   );

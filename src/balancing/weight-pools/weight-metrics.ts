@@ -162,6 +162,7 @@ export class WeightMetrics {
       throw loadError('Prometheus', 'is not configured in the controller; start it with --prometheus-url');
     const samples = await prometheus.query(spec.query, this.#abort.signal);
     const matched = matchSamples(samples, pool, spec);
+    // If the samples cover whole pods, their usage is compared with the limits of all containers together.
     pool.countWholePods(pool.spec.weightPolicy?.container === undefined && isOfWholePods(samples, spec));
     pool.observeMetrics(matched);
   }

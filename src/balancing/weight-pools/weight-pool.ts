@@ -52,7 +52,7 @@ export interface EndpointWeight {
   readonly configuredWeight: number;
   /** The weight for the slice, scaled to a mean of 100, if there is one. */
   readonly advisedWeight: number | undefined;
-  /** Set if the weight has no ramp for a new server, because the directors apply that. */
+  /** Set if the weight policy would raise a new server's weight gradually, but leaves that to the directors. */
   readonly unramped?: true;
   /** The weight in the kernels, unless a director ramps it up. */
   readonly effectiveWeight: number;
@@ -66,7 +66,11 @@ export interface ServerState {
   readonly advised: ServerAdvice | undefined;
 }
 
-/** The weights of one VirtualService. All of its endpoints share the load, from all of its RealServers. */
+/**
+ * Computes the weights of one VirtualService from load. Its pool consists of the endpoints of all its RealServers. The
+ * class passes their load readings to a `WeightController`, and tracks which advised weights have been written to the
+ * RealServerSlices.
+ */
 export class WeightPool {
   readonly key: string;
   readonly #spec: VirtualServiceSpec;
@@ -77,7 +81,8 @@ export class WeightPool {
   /** Weights that were written and are not in `#servers` yet, by name. */
   readonly #written = new Map<string, number>();
   #advice: WeightAdvice | undefined;
-  #failure: string | undefined;
+  /** Why the metrics of the servers could not be read, until samples arrive again. */
+  #metricsFailure: string | undefined;
   #countersFailure: string | undefined;
   readonly #sourceWatch: SourceWatch;
   #countsWholePods = false;
@@ -159,18 +164,18 @@ export class WeightPool {
   }
 
   observeMetrics(samples: readonly MetricSample[]): void {
-    if (samples.length > 0) this.#failure = undefined;
+    if (samples.length > 0) this.#metricsFailure = undefined;
     this.#controller.observeMetrics(samples);
   }
 
   /** @param message a sentence without its full stop */
   observeMetricsFailure(message: string): void {
-    this.#failure = message;
+    this.#metricsFailure = message;
     this.#controller.observeMetricsFailure(message);
   }
 
   get metricsFailure(): string | undefined {
-    return this.#failure;
+    return this.#metricsFailure;
   }
 
   /** @param message whole sentences; undefined if every director reports its connections */
@@ -188,10 +193,11 @@ export class WeightPool {
     return !this.#sourceWatch.isComplete && nowMs - this.createdMs < 2 * firstSampleMs;
   }
 
+  /** Computes new advised weights from the load that has been observed so far. */
   tick(nowMs: number): WeightAdvice {
     this.#advice = this.#controller.tick(nowMs);
     const { missing, weights } = this.#advice;
-    const failures = { metricsFailure: this.#failure, countersFailure: this.#countersFailure };
+    const failures = { metricsFailure: this.#metricsFailure, countersFailure: this.#countersFailure };
     this.#sourceWatch.update({ ...missing, ...failures, servers: weights.size }, nowMs);
     return this.#advice;
   }

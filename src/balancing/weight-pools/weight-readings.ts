@@ -17,6 +17,7 @@ export function indexPools(pools: Iterable<WeightPool>): PoolsByAddress {
   return index;
 }
 
+/** The counters of one server: its total and active connections, and the duration of its slowest health check. */
 interface Sums {
   total: number;
   active: number;

@@ -23,7 +23,7 @@ export function withRemedies(
   const parts = [
     basis.message,
     remedyOf(advice, policy, serving),
-    describeRequests(policy, serving),
+    describeCpuRequests(policy, serving),
     describeContainer(policy, serving),
   ];
   return { ...basis, message: parts.filter((part) => part !== undefined).join(' ') };
@@ -56,7 +56,7 @@ function remedyOf(
  * Warns if LVSDynamicFeedback measures pods against their CPU requests. Its formula has an absolute target, so pods
  * that exceed a small request all look overloaded.
  */
-function describeRequests(
+function describeCpuRequests(
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],
 ): string | undefined {

@@ -124,6 +124,7 @@ class Controller implements WeightController {
     );
     const elapsedMs = nowMs - (this.#lastStepMs ?? nowMs);
     const { policy, scheduler } = this.#options;
+    // A group is the servers of a RealServer with `weightOf: Group`, which keep a fixed share together.
     const groups = listGroups(members);
     // `base` says what a configured weight means: the weight to start from (`Prior`), or a fixed factor on the computed
     // one (`Policy`). A share is a weight relative to the mean of all servers.

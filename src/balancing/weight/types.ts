@@ -218,8 +218,11 @@ export type MetricRejection =
   | 'SeenBefore'
   | 'TooOld'
   | 'WindowOutOfRange'
+  /** The sample is in cores, but not every server has a CPU limit, request or weight to compare it with. */
   | 'NothingToCompareWith'
+  /** Connection counts are missing for a part of its window. */
   | 'NotWatched'
+  /** The server had only just been added. */
   | 'TooYoung';
 
 /** Why a sample or a connection reading was rejected. */

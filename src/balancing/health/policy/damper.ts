@@ -37,6 +37,7 @@ const maxGain = 1.5;
 export class Damper {
   /** Whether it lowers a weight, and so needs a reading each second. */
   isRunning = false;
+  /** The last `keptReadings` counts of open connections, by server. */
   #openHistory = new Map<string, readonly number[]>();
   /**
    * The fraction of its weight that each server gets while it has no backlog. With its full weight, a slow server would
@@ -56,8 +57,10 @@ export class Damper {
   }
 
   /**
-   * Takes a reading of the servers with a weight above 0.
-   * @returns undefined if their configured weights apply unchanged
+   * Takes a reading of the servers with a weight above 0. It has the kernel's active (`open`) and inactive (`closed`)
+   * connections of each, and the `total` that it has ever got.
+   * @returns the new weights, which are all multiplied by `scale`, or undefined if the configured weights apply
+   * unchanged
    */
   step(readings: ReadonlyMap<string, RampReading>): RampedWeights | undefined {
     const allReadings = [...readings.values()];

@@ -36,6 +36,10 @@ const maxQueued = 3;
  */
 export class RampServer {
   reading: RampReading;
+  /**
+   * When the server began to take part in the ramp's readings, or -Infinity if it already had a weight before the first
+   * one.
+   */
   readonly joinedMs: number;
   /** Its fraction of all weights. */
   share = 0;
@@ -59,7 +63,10 @@ export class RampServer {
   #period: { readonly got: number; readonly due: number; readonly openBefore: number };
   /** The last change of `idleEstimate` in the search. */
   #searchStep = 0;
-  /** The smallest excess of open connections over its share of all open connections, since `forgetSurplus`. */
+  /**
+   * The smallest excess of its open connections over its share of all open connections, since `forgetSurplus`.
+   * `limitSurplus` uses it to cap `idleEstimate`.
+   */
   #surplus = Infinity;
 
   constructor(reading: RampReading, joinedMs: number) {

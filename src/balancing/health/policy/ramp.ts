@@ -85,6 +85,7 @@ export class Ramp {
   }
 
   /**
+   * Takes a reading, begins or ends the ramp if needed, and returns the weights for the next second.
    * @param readings the counts of the servers with a weight above 0
    * @returns undefined if their weights apply unchanged
    */
@@ -254,6 +255,10 @@ export class Ramp {
     );
   }
 
+  /**
+   * Multiplies each weight by its server's factor, which is at most 1. All weights are also scaled by a power of ten of
+   * at least `minScale`, as far as `maxWeight` allows, so that integers can express small differences.
+   */
   #toWeights(minScale: number, factorOf: (server: RampServer) => number): RampedWeights {
     const maxScale = maxWeight / Math.max(...this.#baseWeights.values());
     const desiredScale = 10 ** Math.ceil(Math.log10(Math.max(this.#scale, minScale)));

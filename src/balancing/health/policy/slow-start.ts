@@ -2,7 +2,7 @@
 const maxSteps = 10;
 const minStepMs = 1000;
 
-export interface RampPosition {
+export interface SlowStartStep {
   readonly weight: number;
   /** When the next step is due; undefined at the full weight. */
   readonly nextStepAtMs: number | undefined;
@@ -12,12 +12,12 @@ export interface RampPosition {
  * The weight of a server that has just come up. It rises in even steps to the full weight. A weight of 0 stays 0; any
  * other is at least 1 from the start.
  */
-export function rampWeight(
+export function slowStartWeight(
   fullWeight: number,
   upSinceMs: number,
   durationMs: number,
   nowMs: number,
-): RampPosition {
+): SlowStartStep {
   const elapsed = Math.max(0, nowMs - upSinceMs);
   if (fullWeight === 0 || elapsed >= durationMs) return { weight: fullWeight, nextStepAtMs: undefined };
   const count = Math.max(1, Math.min(maxSteps, Math.floor(durationMs / minStepMs)));

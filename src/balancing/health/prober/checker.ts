@@ -101,6 +101,7 @@ export class Checker {
   #worker: ProbeWorker | undefined;
   /** The counters with a new state since `takeChanged`. */
   readonly #changed = new Set<number>();
+  /** The sequence number of the next probe. It determines the probe's offset within its interval. */
   #nextOrdinal = 0;
   #restarts = 0;
   #restartDelayMs = restartDelayMs;

@@ -3,6 +3,7 @@ import { latencyBucketsMs, type ProbeSample, type ProbeTotals } from './worker-p
 
 interface Totals {
   readonly outcomes: Record<string, number>;
+  /** The number of probes that took at most as long as each of `latencyBucketsMs`. */
   readonly latency: number[];
   latencySumMs: number;
 }

@@ -120,6 +120,7 @@ export class Prober {
   readonly #busyTargets = new Set<string>();
   readonly #statistics = new ProbeStatistics();
   readonly #unreported = new Map<number, CheckState>();
+  /** The total time by which probes have started later than they were due. */
   #delayMs = 0;
   #missedProbes = 0;
   readonly #slots: FairShare<ProbeState>;
@@ -362,7 +363,10 @@ function countSkippedIntervals(dueMs: number, nextMs: number, intervalMs: number
   return Math.max(0, Math.floor((nextMs - dueMs) / intervalMs + 0.1) - 1);
 }
 
-/** The main thread needs to know that a probe contradicted the check state, but not how many did. */
+/**
+ * Whether the main thread must be told of a new check state. It needs to know when a server that is up begins or ceases
+ * to fail its probes (`isSuspect`), but not the count of outcomes that contradict the state (`contradictions`).
+ */
 function isWorthReporting(before: CheckState, after: CheckState): boolean {
   return (
     before !== after &&

@@ -144,6 +144,7 @@ function moveChecks(
 
 /**
  * An edited check keeps its check state, so that editing its path, for example, does not make its server count as new.
+ * That needs a state that a probe has decided (`isProven`).
  */
 function chooseCheckStart(
   check: Check,

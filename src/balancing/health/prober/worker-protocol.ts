@@ -22,6 +22,7 @@ export interface CounterStart {
   readonly id: number;
   readonly probeId: number;
   readonly policy: Thresholds;
+  /** The state in which the counter begins. */
   readonly start: CheckStart;
 }
 
@@ -36,7 +37,7 @@ export type ProberCommand =
     }
   | { readonly type: 'close' };
 
-/** The last finished probe of a target. Times come from the shared clock. */
+/** The last finished probe of a target. Times come from the monotonic clock that all threads share (`sharedNowMs`). */
 export interface ProbeSample {
   readonly probeId: number;
   readonly atMs: number;

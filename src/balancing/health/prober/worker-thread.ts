@@ -20,7 +20,10 @@ import { GracefulCloser } from '../probes/graceful-closer.ts';
  * off the main thread.
  */
 
-/** The mark distinguishes the prober from other workers that start from the same file. */
+/**
+ * The data with which the worker starts. `mark` distinguishes the prober from other workers that start from the same
+ * file.
+ */
 interface ProberData {
   readonly mark: typeof mark;
   readonly settings: WorkerSettings;
@@ -97,7 +100,10 @@ function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSetting
   const random = () => randomInt(2 ** 32) / 2 ** 32;
   const closer = new GracefulCloser();
   const environment = { timers, random, libc: loadLibc, echoSockets, closer, scripts: settings.scripts };
-  /** Targets of one service have the same spec object, also after it was copied to this thread. */
+  /**
+   * Caches the probe function of each spec. Targets of one service share one spec object, also after it was copied to
+   * this thread.
+   */
   const prepared = new WeakMap<ProbeSpec, ProbeFunction>();
   const prepare = (spec: ProbeSpec): ProbeFunction => {
     const probeFunction = prepared.get(spec) ?? prepareProbe(spec, environment);

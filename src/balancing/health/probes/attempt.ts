@@ -31,7 +31,9 @@ export interface ProbeEnvironment {
   readonly random: () => number;
   /** Loads the C library at the first call. Only pings and probes that need special socket options use it. */
   readonly libc: () => Libc;
+  /** The ICMP sockets of pings. */
   readonly echoSockets: EchoSockets;
+  /** Closes the connections of probes with a FIN instead of a reset. */
   readonly closer: GracefulCloser;
   /** The programs that checks may run. @default none */
   readonly scripts?: readonly Script[] | undefined;

@@ -42,6 +42,7 @@ export class DatagramAttempt implements Attempt {
       const outcome = options.evaluate(response);
       if (outcome !== undefined) this.#finish(outcome);
     });
+    // A probe with a `route` goes through IPVS, by a firewall mark that selects this server alone.
     const fd =
       target.route !== undefined
         ? openMarkedSocket(environment.libc(), 'datagram', target.route)
@@ -53,6 +54,7 @@ export class DatagramAttempt implements Attempt {
     else socket.bind({ fd }, () => this.#connect(socket));
   }
 
+  /** Ends the attempt when its timeout has passed, and returns the outcome for that. */
   abandon(): ProbeOutcome {
     this.#end();
     return this.#options.passesInSilence === true ? passed : failed('AnswerTimeout');

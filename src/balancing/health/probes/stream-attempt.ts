@@ -42,7 +42,8 @@ export class StreamAttempt implements Attempt {
   readonly #sockets = new Set<Socket>();
   readonly #releases: (() => void)[] = [];
   #cancelSecondTry: () => void = () => {};
-  #waitingFor: FailureReason = 'ConnectTimeout';
+  /** The reason with which the probe fails if it times out now. */
+  #timeoutReason: FailureReason = 'ConnectTimeout';
   #hasResponse = false;
   #isOver = false;
 
@@ -59,7 +60,7 @@ export class StreamAttempt implements Attempt {
     this.#end();
     // If the response has arrived, only its evaluation was too slow, which is no fault of the server. The probe is then
     // void, and does not count.
-    return this.#hasResponse ? voided('ProberLate') : failed(this.#waitingFor);
+    return this.#hasResponse ? voided('ProberLate') : failed(this.#timeoutReason);
   }
 
   #connect(): void {
@@ -78,7 +79,7 @@ export class StreamAttempt implements Attempt {
     if (this.#isOver) return;
     this.#cancelSecondTry();
     for (const other of this.#sockets) if (other !== socket) this.#close(other);
-    this.#waitingFor = 'AnswerTimeout';
+    this.#timeoutReason = 'AnswerTimeout';
     this.#options.onConnect({
       socket,
       finish: (outcome) => this.#finish(outcome),
@@ -131,7 +132,10 @@ function openSocket({ route }: Target, environment: ProbeEnvironment): Socket | 
   return new Socket(options);
 }
 
-/** Why a socket could not be opened: an address or a permission is missing, or the host has no resources left. */
+/**
+ * Returns the outcome of a probe whose socket could not be opened. The cause is on this host, so the probe is void and
+ * does not count: an address or a permission is missing, or the host has no resources left.
+ */
 export function outcomeOfErrno(value: number): ProbeOutcome {
   const isMisconfigured = value === errno.EPERM || value === errno.EACCES || value === errno.EADDRNOTAVAIL;
   return voided(isMisconfigured ? 'Misconfigured' : 'LocalResources');

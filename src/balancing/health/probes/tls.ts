@@ -26,6 +26,7 @@ export interface PreparedTls {
  * @returns undefined if one of them is missing or cannot be read
  */
 export function prepareTls(settings: TlsSettings, protocols: string[]): PreparedTls | undefined {
+  // `fetched` holds the contents of the Secret and ConfigMap that the settings refer to, once they have been read.
   if (tlsReferences(settings) !== undefined && settings.fetched === undefined) return undefined;
   try {
     return { settings, context: contextOf(settings), protocols };

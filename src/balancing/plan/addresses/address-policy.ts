@@ -75,7 +75,8 @@ export function createAddressPolicy(
   const unservable = new Set<string>(facts.unservableAddresses ?? addressesOfOthers);
   const { checkVip, checkRealServer } = addressRules(facts, isManagedElsewhere);
   const checkPorts = portRule(facts);
-  // `servedBefore` lists what an earlier release left in the kernel. Entries that break only a newer rule stay allowed.
+  // `servedBefore` lists what an earlier release left in the kernel: a VIP, or a real server (`rip`) behind it. Entries
+  // that break only a newer rule stay allowed.
   const exemptions = (facts.servedBefore ?? []).flatMap((served) => {
     const { vip, rip, port } = served;
     const rejection =
@@ -125,6 +126,7 @@ function addressRules(
   const { nodeAddresses, podCidrs, serviceCidrs, apiServerAddresses } = facts.cluster ?? noCluster;
   const ownAddresses = new Set<string>(facts.ownAddresses);
   const nodes = new Set<string>(nodeAddresses);
+  // The addresses that this host has on `lo` as a DR or TUN server. They may still be VIPs.
   const loopbackVips = new Set<string>(facts.directReturnAddresses);
   const routers = new Set<string>(facts.nextHops);
   const apiServers = new Set<string>(apiServerAddresses);

@@ -122,6 +122,7 @@ class AddressUsers {
     };
   }
 
+  /** Why an address without users is not free yet for this namespace: its release is still pending. */
   #formerOwnerConflict(namespace: string, ip: IpAddress): Omit<Conflict, 'path'> | undefined {
     const { releases } = this.#input;
     const [former, ...others] = this.#former.get(ip) ?? [];

@@ -4,7 +4,7 @@ import type { RejectionList } from '../rejections.ts';
 import type { AddressPolicy } from './address-policy.ts';
 import type { Pools } from './pools.ts';
 
-interface Rules {
+interface FloatingAddressRules {
   readonly pools: Pick<Pools, 'isManagedElsewhere'>;
   readonly policy: Pick<AddressPolicy, 'checkVip'>;
   readonly failover?: { readonly directors: readonly IpAddress[] } | undefined;
@@ -16,7 +16,7 @@ interface Rules {
  */
 export function acceptFloatingAddresses(
   resources: readonly AddressPoolResource[],
-  rules: Rules,
+  rules: FloatingAddressRules,
   rejections: RejectionList,
 ): ReadonlyMap<IpAddress, ObjectRef> {
   const accepted = new Map<IpAddress, ObjectRef>();
@@ -32,7 +32,7 @@ export function acceptFloatingAddresses(
   return accepted;
 }
 
-function findProblem(ip: IpAddress, { pools, policy, failover }: Rules): Problem | undefined {
+function findProblem(ip: IpAddress, { pools, policy, failover }: FloatingAddressRules): Problem | undefined {
   const rejection = policy.checkVip(ip);
   if (rejection !== undefined)
     return { reason: rejection.reason, message: `${ip} ${rejection.why}; it cannot be a floating address.` };

@@ -111,7 +111,10 @@ export class MarkAllocator {
     return undefined;
   }
 
-  /** Returns how many ports of a mark a VirtualService has, or 0 if it lacks one of its VIPs or has another namespace. */
+  /**
+   * Returns how many of the port ranges that a mark claims overlap those of a VirtualService. It is 0 if the
+   * VirtualService lacks one of the mark's VIPs, or is in another namespace.
+   */
   #countInheritedPorts(candidate: MarkCandidate, mark: number, keys: readonly string[]): number {
     const { owner, vips } = candidate;
     let ports = isInterceptMark(mark) ? 0 : Infinity;

@@ -42,8 +42,9 @@ const groups: readonly ReservedGroup[] = reserved.map(([why, ...cidrs]) => ({
   why,
   set: ipSet(cidrs.map(parseCidr)),
 }));
-/** All groups combined, because nearly every address that is looked up is in none of them. */
+/** The networks of all groups. */
 export const reservedNetworks: readonly Cidr[] = reserved.flatMap(([, ...cidrs]) => cidrs.map(parseCidr));
+/** One set for all groups is tested first, because nearly every address that is looked up is in none of them. */
 const anyGroup = ipSet(reservedNetworks);
 
 const cloudNetworks = ipSet(cloudServiceNetworks.map(parseCidr));

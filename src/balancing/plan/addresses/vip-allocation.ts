@@ -169,7 +169,8 @@ class VipAllocator {
     const { pools, claims, records } = this.#input;
     const owner = ownerName(resource);
     // A released address counts only if a pool still allows it, as for a new address, or if the status of its Service
-    // still shows it. The address of a node counts only while a pool with `announce.node` has it.
+    // still shows it. The address of a node counts only while a pool with `announce.node` has it; only such a pool has
+    // `nodePorts`.
     const recorded = (this.#recorded.get(owner) ?? []).filter(({ ip, isReleased }) =>
       wasOfNode(records[ip]) || pools.nodeAddresses.includes(ip)
         ? pools.findAdmittingPool(ip, resource.metadata.namespace)?.nodePorts !== undefined

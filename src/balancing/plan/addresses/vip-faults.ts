@@ -9,8 +9,8 @@ export interface VipFault extends Pick<Rejection, 'severity' | 'reason' | 'messa
 }
 
 /**
- * Reports each fault for the VirtualServices on its VIP, or for the pool if the address is a floating one. The services
- * stay in the kernel.
+ * Reports each fault for the VirtualServices on its VIP. For one of the `floatingAddresses` of an AddressPool, which
+ * fail over without a service, it is reported for the pool. The services stay in the kernel.
  */
 export function reportVipFaults(
   desired: Pick<DesiredState, 'services' | 'allocations' | 'acceptedServices'>,
@@ -21,6 +21,7 @@ export function reportVipFaults(
   const vipsOfMark = vipsByMark(desired.allocations.marks);
   const rejections = new Map<string, Rejection>();
   for (const { key, owner, isForProbes } of desired.services.values()) {
+    // A service with `isForProbes` has no clients: it only forwards health checks to one real server.
     if (isForProbes === true) continue;
     const vips = key.kind === 'address' ? [key.vip] : (vipsOfMark.get(key.mark) ?? []);
     for (const { ip, ...fault } of vips.flatMap((vip) => byVip.get(vip) ?? []))

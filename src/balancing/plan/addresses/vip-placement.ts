@@ -4,6 +4,7 @@ import type { DesiredState, DirectorFacts } from '../types.ts';
 import type { Pools } from './pools.ts';
 import type { VipFault } from './vip-faults.ts';
 
+/** `knownUplinks` also has the uplinks that are down, and `defaultDevices` are the interfaces of the default route. */
 type Facts = Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;
 type Announcements = Pick<Pools, 'isRouted' | 'isAnnouncedByL2'>;
 

@@ -29,11 +29,12 @@ import { withInterceptions } from './intercept-actions.ts';
  * Computes the changes of one reconcile in a safe order (see `Phases`), and what the ledger (the director's state file)
  * must contain before the first change.
  *
- * Equal states give no change. Our entries are edited in place, never deleted and recreated. Foreign entries are never
- * touched. Nothing is removed until every kind of object has been read once (`isComplete`). Real servers drain before
- * they are deleted, services are deleted when they are empty, and addresses are released when no service uses them. An
- * object that is missing from the desired state counts as deleted: the caller has already held back a suspicious mass
- * removal (`evaluateRemoval`).
+ * Equal states give no change. Our entries are edited in place; only the repair of a stale route
+ * (`stale-route-repair.ts`) deletes a real server and adds it again. Foreign entries are never touched. Nothing is
+ * removed until every kind of object has been read once (`isComplete`). Real servers drain before they are deleted,
+ * services are deleted when they are empty, and addresses are released when no service uses them. An object that is
+ * missing from the desired state counts as deleted: the caller has already held back a suspicious mass removal
+ * (`evaluateRemoval`).
  * @param sysctlsBefore the values before a director first wrote them, from the ledger
  */
 export function computeChanges(
@@ -62,6 +63,7 @@ export function computeChanges(
   const rules = computeDesiredRules(
     {
       ...input.desired.ruleSources,
+      // This adds the rules of intercepting services, which have no VIP and take the routed traffic for whole networks.
       host: withInterceptions(input.desired.ruleSources.host, input),
       services: input.desired.services,
       table: input.observed.table,
@@ -75,8 +77,8 @@ export function computeChanges(
   diffPacketRules(rules, input, phases);
   diffSysctls(sysctls, rules, context);
   const hasMovedVip = diffVips(context, vipOwnership, caches);
-  // With `deliverTo: Node`, this director's own node has weight 0 until the old NAT servers of the service are deleted
-  // (`holdBackOwnPods`). So a deletion may let its pods serve again.
+  // `nodePaths` is set if a service has `deliverTo: Node`. This director's own node then has weight 0 until the old NAT
+  // servers of the service are deleted (`holdBackOwnPods`). So a deletion may let its pods serve again.
   const mayResumeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
   return {
@@ -91,8 +93,8 @@ export function computeChanges(
     ],
     warnings: context.mustMoveClients ? [...context.ownersKeepingClients].map(warnOfMovedClients) : [],
     wakeAtMs: earliest(context.drains.map((record) => nextDrainCheckMs(record, input.nowMs))),
-    // iptables rules and addresses depend on services, and the default reject rule of an address depends on the
-    // address.
+    // Some removals allow further ones in the next reconcile. A deleted service may free its iptables rules and its
+    // address, and a released address frees the rule that rejects packets to its unserved ports.
     needsFollowUp:
       phases.deletedServices.length > 0 || phases.releasedVips.length > 0 || hasMovedVip || mayResumeOwnPods,
     allocations: pruneAllocations(input, vipOwnership, caches),
@@ -102,9 +104,10 @@ export function computeChanges(
 }
 
 /**
- * Selects the services with a server that fails its check and has a configured weight of 0. A failing server with any
- * other weight no longer has the intent `Serving`. The selected servers must be deleted if they have connections
- * (`isDeadWithConnections`), so their connection counts have to be current.
+ * Selects the services with a server that fails its check and has a configured weight of 0. Such a server still has the
+ * intent `Serving`, which means that it stays in the kernel, whereas a failing server with any other weight is leaving.
+ * It must be deleted if it has connections (`isDeadWithConnections`), so the connection counts of these services have
+ * to be current.
  */
 function ifHasDeadZeroWeightServer({ realServers }: DesiredVirtualService): true | undefined {
   return [...realServers.values()].some(({ fault, intent }) => fault && intent === 'Serving') || undefined;
@@ -179,8 +182,9 @@ function desiredSysctls(
   // needs that if it reuses its source port after its server has failed, or if it repeats a SYN because the director
   // has dropped the server's reset.
   const mustReschedule = hasConnectionsToLostServer || input.desired.hasDroppedResets === true;
-  // With `expire_quiescent_template=0`, persistent clients stay with a server of weight 0. The sysctl applies to all
-  // services, so it is set only while no other server must lose its persistent clients.
+  // With `expire_quiescent_template=0`, persistent clients stay with a server of weight 0. `ownersKeepingClients` are
+  // the VirtualServices that want this for a drained server. The sysctl applies to all services, so it is set only
+  // while no other server must lose its persistent clients (`mustMoveClients`).
   const edits = [
     ...(ownersKeepingClients.size > 0 && !mustMoveClients
       ? [[expireQuiescentTemplatePath, '0'] as const]

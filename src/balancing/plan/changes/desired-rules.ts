@@ -137,6 +137,7 @@ function vipsOfPart({
   return [...vips, ...sourceVips, ...[...claims, ...remotePorts].map(({ vip }) => vip)];
 }
 
+/** Lists the VIPs of a leftover's `spans`, which are ranges of ports on an address. */
 function vipsOfLeftovers(leftovers: Leftovers | undefined): readonly IpAddress[] {
   return leftovers?.spans.map(({ vip }) => vip) ?? [];
 }

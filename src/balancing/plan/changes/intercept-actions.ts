@@ -22,6 +22,8 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
       action: chooseAction(keyOf(traffic), whenUnavailable, input),
     }),
   );
+  // A service that is no longer desired keeps its rules while it is in the kernel. It drains only once all objects have
+  // been read (`isComplete`), because until then it may merely be unread.
   const leavingInterceptions = (observed.packetRules?.interceptions ?? [])
     .filter(
       (interception) => !desired.services.has(keyOf(interception)) && observed.table.has(keyOf(interception)),

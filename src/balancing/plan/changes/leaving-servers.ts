@@ -78,6 +78,7 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
   const server = desired?.realServers.get(serverKey);
   const previous = input.previous?.services.get(key)?.realServers.get(serverKey);
   const owner = server?.owner ?? previous?.owner;
+  // While the list of objects may be incomplete, a server that is missing from it stays as it is.
   if (server === undefined && !input.isComplete) {
     if (previousDrain !== undefined) context.drains.push(previousDrain);
     return observed.config.weight;
@@ -113,7 +114,8 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
   const reason =
     previousDrain && isDesiredUnchanged ? 'Drift' : observed.config.weight > 0 ? 'Quiesced' : 'Changed';
   const change = ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner);
-  // A moved server keeps its weight until the iptables rules lead clients to its new service.
+  // A server that has `Moved` to the successor of its service keeps its weight until the iptables rules lead clients
+  // there.
   phases.quiesced.push(exitDecision.why === 'Moved' ? { ...change, awaitsRules: true } : change);
   return 0;
 }

@@ -39,6 +39,8 @@ export function findLeftovers(
   last: Leftovers | undefined,
 ): Leftovers | undefined {
   const { observed } = pair;
+  // `bridged` is set while `bridgeEdits` keeps some servers, or the `Whole` service, although the objects no longer
+  // have them.
   const isBridged = pair.desired?.bridged === 'Whole';
   const desired = isBridged ? undefined : pair.desired;
   const [desiredMethods, observedMethods] = [listMethods(desired), listMethods(observed)];
@@ -134,7 +136,8 @@ export function withLeftovers(
 
 /**
  * Copies the kernel's present rules for the ports of a draining service. For a port whose rules are unknown, every
- * source is admitted. That is safe, because the servers have weight 0 and get no new clients.
+ * source is admitted. That is safe, because the servers have weight 0 and get no new clients. `direct` lists the ports
+ * with only DR and TUN servers, and `sourceVips` the VIPs that are themselves the SNAT address.
  */
 function copyRules(
   spans: readonly PortSpan[],

@@ -33,6 +33,7 @@ export function holdBackOwnPods(
     ...server,
     config: { ...server.config, weight: 0 },
   });
+  // If no other node serves, the NAT servers leave at once with their connections (`ForceRemoved`).
   for (const [key, natServer] of servingServers.length > 1 ? [] : leavingNatServers)
     realServers.set(key, { ...server, key: natServer.key, config: natServer.config, intent: 'ForceRemoved' });
   return { ...service, realServers };

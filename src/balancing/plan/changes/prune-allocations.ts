@@ -12,6 +12,7 @@ import type { VipOwnership } from './ownership.ts';
  */
 export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches: Caches): Allocations {
   const { desired, observed, isComplete } = input;
+  // Nothing is removed until every kind of object has been read completely once.
   if (!isComplete) return desired.allocations;
   const markServices = caches.join(ifMarkService, [desired.services, observed.table]);
   const keptAllocations = {
@@ -55,6 +56,7 @@ function forgetDrained(
   );
   // A VirtualService that is neither served nor rejected has been deleted.
   const exists = (name: string) => !addressesOfUnserved.has(name) || rejected.has(name);
+  // `obsolete` are the VIPs that are still bound on this host, but no longer desired.
   const draining = new Set(obsolete.map(({ vip }) => vip).filter((vip) => !desiredVips.has(vip)));
   const isDraining = (vip: IpAddress, { ports }: AddressHolder) =>
     draining.has(vip) ||

@@ -19,8 +19,9 @@ import { drainOrDelete, isDeadWithConnections, type DiffContext } from './leavin
 import { ipvsChange } from './order.ts';
 
 /**
- * Adds a service that the kernel does not have. Real servers that drain are not added. The reason `Drift` means here
- * and below that the desired state is unchanged, so another program has changed the kernel.
+ * Adds a service that the kernel does not have. Real servers that drain are not added. In this file, each change goes
+ * into one of the `phases`, which are applied in a fixed order. The reason `Drift` means that the desired state is
+ * unchanged, so another program has changed the kernel. A server is quiesced if it has weight 0.
  */
 export function addService(key: string, desired: DesiredVirtualService, context: DiffContext): void {
   const { phases, input } = context;
@@ -137,6 +138,7 @@ export function removeService(key: string, observed: ObservedVirtualService, con
         undefined,
       ),
     );
+  // Nothing is deleted until every kind of object has been read completely (`isComplete`).
   if (!isEmpty || !input.isComplete) return;
   phases.deletedServices.push(
     ipvsChange(
@@ -194,8 +196,9 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
 }
 
 /**
- * Whether a real server belongs in the kernel; all others drain. Under a scheduler that refuses clients at weight 0
- * (`dh`), a server with weight 0 does not belong there, except during maintenance, when new clients should be refused.
+ * Whether a real server belongs in the kernel; all others drain. Any `intent` other than `Serving` is a reason to
+ * leave, such as a failed check. Under a scheduler that refuses clients at weight 0 (`dh`), a server with weight 0 does
+ * not belong there, except during maintenance, when new clients should be refused.
  */
 function belongsInKernel(server: DesiredRealServer, { config }: DesiredVirtualService): boolean {
   const mayStayInKernel = server.config.weight > 0 || server.isInMaintenance === true;

@@ -48,7 +48,7 @@ export function quorumOf(spec: QuorumSpec | undefined): QuorumPolicy {
   };
 }
 
-/** Whether health can change anything about a service. */
+/** Whether health checks, a quorum, slow start or a start delay can change the weights or servers of a service. */
 export function needsHealth({ policy, realServers }: DesiredVirtualService): boolean {
   if ((policy.slowStartMs ?? policy.startDelayMs) !== undefined || policy.hasOwnQuorum) return true;
   for (const { check, isSorry } of realServers.values()) if (check !== undefined || isSorry) return true;

@@ -108,6 +108,10 @@ export function sortByKey(services: DesiredState['services']): readonly [string,
   return [...services].toSorted(([a], [b]) => compareText(a, b));
 }
 
+/**
+ * Returns the name and VIP of each real server's route, in the servers' order, or undefined for a server that gets
+ * none. A route's mark is recorded under that name.
+ */
 function nameRoutes({ realServers }: DesiredVirtualService, { sources }: Pick<RouteInputs, 'sources'>) {
   return [...realServers.values()].map((server) => {
     const vip = isProbedThrough(server) ? server.check?.probe.target.ip : undefined;
@@ -230,9 +234,9 @@ export class ProbeMarks {
 
   /** Returns the mark of a route, or undefined if all marks are in use. */
   get(name: string, vip: IpAddress): number | undefined {
-    const recordedMarks = this.#recordedMarks[name];
+    const allocation = this.#recordedMarks[name];
     // A probe has no connection to lose, so a legacy mark (version 0.1.0) is replaced at once.
-    if (recordedMarks !== undefined && !isLegacyMark(recordedMarks.mark)) return recordedMarks.mark;
+    if (allocation !== undefined && !isLegacyMark(allocation.mark)) return allocation.mark;
     this.#allocator ??= new MarkAllocator(this.#recordedMarks);
     return this.#allocator.allocateNamed(name, vip);
   }

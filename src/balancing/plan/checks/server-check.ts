@@ -11,6 +11,7 @@ export function checkMessage(path: FieldPath, message: string): string {
 /** Returns why a check cannot run, or undefined if it can. */
 export function checkProblem(spec: HealthCheckSpec): FieldError | undefined {
   const result = probeSpecOf(spec);
+  // A result with both an error and a `spec` is a probe that can run, although no response can pass it.
   return result.ok || result.spec !== undefined ? undefined : { path: result.path, message: result.message };
 }
 

@@ -20,13 +20,16 @@ export interface AcceptanceScope {
   readonly addresses: ReadonlySet<string>;
 }
 
-/** A scope is closed at this size, so that other work can run before the next. */
+/**
+ * A scope that has this many VirtualServices takes no further ones, so that other work can run before the next scope.
+ */
 const targetScopeSize = 200;
 
 /**
  * Whether all VirtualServices must be accepted or rejected together, because pools choose addresses or a limit is near,
- * so that any decision can depend on any other. That always holds for the controller, which alone passes `releases`. A
- * director in a cluster chooses no address: it verifies those that the controller has chosen.
+ * so that any decision can depend on any other. That always holds for the controller, which alone passes `releases`,
+ * the VIPs that were given up and must not be reassigned yet. A director in a cluster chooses no address: it verifies
+ * those that the controller has chosen.
  */
 export function isDecidedAsWhole(
   { virtualServices, releases }: PlanInput,
@@ -103,10 +106,10 @@ export class AddressTies {
 }
 
 function listHolders(
-  ofLedger: VirtualAddressSpec | undefined,
-  ofCluster: VirtualAddressSpec | undefined,
+  ledgerRecord: VirtualAddressSpec | undefined,
+  clusterRecord: VirtualAddressSpec | undefined,
 ): readonly string[] {
-  return [...(ofLedger?.holders ?? []), ...(ofCluster?.holders ?? [])].map(objectKey);
+  return [...(ledgerRecord?.holders ?? []), ...(clusterRecord?.holders ?? [])].map(objectKey);
 }
 
 const namesOfHolders = (names: readonly string[]): readonly string[] => names;

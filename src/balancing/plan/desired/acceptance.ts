@@ -78,6 +78,7 @@ export function* acceptServices(
   ));
   const poolWarnings = new RejectionList();
   if (!rules.hasCluster) addWarnings(input.addressPools.map(poolNeedsCluster), poolWarnings);
+  // Floating addresses are those that directors hold without a VirtualService.
   const floating = caches.keep(
     lastFloating,
     acceptFloatingAddresses(input.addressPools, rules, poolWarnings),
@@ -96,6 +97,7 @@ export function* acceptServices(
     bindings: caches.memo(flatten<VipBinding>, bindingsByVip, {}),
     floating,
     unannounced: [...caches.map(findUnannounced, bindingsByVip, { pools: rules.placement }).values()],
+    // Interceptions are the services that have destination networks instead of VIPs.
     interceptions: listInterceptions({ plans, poolNames }, input, caches),
     rejections: [...caches.keep(lastPoolRejections, poolWarnings.list), ...flatten(rejections)],
     allocations,
@@ -184,6 +186,7 @@ function findScopes(
   return ties.listScopes([
     ...edits.map(({ key }) => key),
     ...addresses.flatMap((ip) => ties.usersOf(ip)),
+    // The key of a firewall mark begins with the `namespace/name` of its VirtualService.
     ...listChangedKeys(last.allocations.marks, allocations.marks).flatMap((key) => key.split(' ', 1)),
     ...(allocations === last.input.allocations ? [] : caches.map(findError, last.rejections).keys()),
     ...(findAffected(last.rules, rules, () => servicesByMention) ?? virtualServices.keys()),

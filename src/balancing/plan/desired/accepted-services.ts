@@ -89,7 +89,7 @@ export function decideAcceptance(
   const resources = [...plans.values()].map(({ resource }) => resource);
   addWarnings(listWarnings(resources, facts), rejections);
 
-  // Only the controller tracks released addresses.
+  // Only the controller tracks released addresses (`releases`), which cannot be assigned again yet.
   const isController = releases !== undefined;
   const records = recordAccepted(allocations.addresses, assigned, isController);
   const poolContext = { pools, uplinks: isController ? undefined : facts.uplinks };
@@ -137,7 +137,7 @@ function assignAddresses(
     rejections,
   });
   const validServices = candidates.flatMap((resource) =>
-    claimantOf(resource, vips.get(resource), rules, rejections),
+    checkAssignedVips(resource, vips.get(resource), rules, rejections),
   );
   const claimants = limitServices(validServices, { records, hasTenants: rules.hasCluster }, rejections);
   const rejectOtherSettings = (resource: VirtualServiceResource): ObjectProblem | undefined =>
@@ -191,7 +191,7 @@ export function addWarnings(
 /**
  * Applies the checks that need the assigned VIPs. Returns the VirtualService with them, or nothing if it is rejected.
  */
-function claimantOf(
+function checkAssignedVips(
   resource: VirtualServiceResource,
   addresses: AcceptedAddresses['addresses'] | undefined,
   rules: HostRules,

@@ -41,6 +41,7 @@ export function findAffected(
   readIndex: () => ReadonlyMap<Mention, readonly string[]>,
 ): readonly string[] | undefined {
   if (before === after) return [];
+  // `placement` says how the pools bind and announce addresses.
   if (
     before.placement !== after.placement ||
     !isEqualJson(factsAffectingAll(before), factsAffectingAll(after))
@@ -71,8 +72,8 @@ export function findAffected(
 }
 
 /**
- * Returns the facts whose change affects all services. The others are masked with 0. A new fact therefore affects all
- * services until it is listed here.
+ * Returns the facts whose change affects all services. The others are masked with 0: those whose services are found by
+ * their mentions, and those that no service uses. A new fact therefore affects all services until it is listed here.
  */
 function factsAffectingAll({ facts, nodePaths, policy }: HostRules): object {
   const foundByMention = {

@@ -69,6 +69,8 @@ function computeHostRules(
     additionalAddresses,
     policy: {
       ...policy,
+      // `isFree` says whether a pool may assign an address. A floating address is one that directors hold without a
+      // VirtualService.
       isFree: (ip) => !additionalAddresses.has(ip) && !pools.isFloating(ip) && policy.isFree(ip),
     },
     hasCluster: hasCluster(facts),

@@ -25,7 +25,10 @@ export function keyResources(resources: Resources, caches: Caches): KeyedResourc
   };
 }
 
-/** These functions look alike, because `Caches` keeps one result for each function, so each use needs its own. */
+/**
+ * These functions have the same code on purpose: `Caches` keeps one result for each function, so each use needs its
+ * own.
+ */
 const keyOfService = ({ metadata }: VirtualServiceResource): string => objectKey(metadata);
 const keyOfPending = ({ metadata }: VirtualServiceResource): string => objectKey(metadata);
 const keyOfServer = ({ metadata }: RealServerResource): string => objectKey(metadata);

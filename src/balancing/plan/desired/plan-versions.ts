@@ -54,12 +54,14 @@ export function* planVersions(input: PlanInput, caches: Caches): PausableWork<De
   const { facts, addressPools, resync = [] } = input;
   const rules = hostRulesOf(input, caches);
   const accepted = yield* acceptServices(input, rules, caches);
+  // `floating` are the addresses that directors hold without a VirtualService.
   const { plans, vips, floating, bindings } = accepted;
   const { groups: unlimitedGroups, unmatched: orphanRejections } = groupRealServers(plans, input, caches);
   const entryLimitRejections = new RejectionList();
   const hasSlices = input.realServerSlices !== undefined;
   const groups = limitServerEntries(
     unlimitedGroups,
+    // `entriesBefore` is the number of real server entries that our services had in the kernel at startup.
     { hasSlices, entriesBefore: facts.entriesBefore ?? 0 },
     entryLimitRejections,
     caches,
@@ -70,7 +72,9 @@ export function* planVersions(input: PlanInput, caches: Caches): PausableWork<De
     caches,
   );
 
-  const nodePaths = caches.sum(isToNodes, plans) > 0 ? rules.nodePaths : undefined;
+  // Node paths are the macvlan interfaces through which directors reach their own pods, for `deliverTo: Node`.
+  const nodePaths = caches.sum(deliversToNodes, plans) > 0 ? rules.nodePaths : undefined;
+  // The needs are the forwarding features that any service uses, such as SNAT.
   const needs = caches.tally(needsOf, servedServices);
   const rulesInput = {
     needs,
@@ -160,7 +164,7 @@ function listChanged(before: ServeInput, after: ServeInput, caches: Caches): Rea
 function mentionsOf({ plan, realServers, slices }: ServiceGroup): readonly string[] {
   const endpoints = slices.flatMap(({ spec }) => spec.endpoints);
   const listed = realServers.flatMap(({ spec }) => spec.addresses ?? []);
-  const nodes = isToNodes(plan) ? endpoints.flatMap(({ nodeName }) => nodeName ?? []) : [];
+  const nodes = deliversToNodes(plan) ? endpoints.flatMap(({ nodeName }) => nodeName ?? []) : [];
   return listMentions(
     plan.resource,
     [...plan.vips, ...listed, ...endpoints.map(({ address }) => address)],
@@ -193,7 +197,7 @@ function keepEqualParts(
   return isSameInputs(before, kept) ? before : kept;
 }
 
-const isToNodes = ({ resource }: VirtualServicePlan) => isDeliveredToNodes(resource.spec);
+const deliversToNodes = ({ resource }: VirtualServicePlan) => isDeliveredToNodes(resource.spec);
 const nodePortsOf = ({ services }: VirtualServicePlan) =>
   services.flatMap(({ key, service }) => (service.isOnNode ? key : []));
 const resourceOf = ({ resource }: VirtualServicePlan) => resource;

@@ -92,6 +92,7 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   const hasSourceNat = usesSourceNat(plan.resource, servedRealServers, mayBeMovingToNode);
   const warnings = new RejectionList();
   breakLoops(plan, rules, warnings);
+  // A last resort, such as a terminating pod, gets clients only while no other server does.
   for (const { service } of plan.services) activateLastResorts(service.realServers);
   for (const { service } of plan.services) shareWeights(service.config.scheduler, service.realServers);
   // Without a controller, the pods of a RealServer are not known.
@@ -114,7 +115,7 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     warnOfReturnPath(plan, rules, uplinks, warnings);
     warnOfSameSubnet(plan, rules, uplinks, warnings);
   }
-  warnOfExemptions(plan, rules, warnings);
+  warnOfLegacyExemptions(plan, rules, warnings);
   // The controller describes all services, and a director leaves the addresses of other nodes alone.
   const { nodeName, nodes } = rules;
   const servicesOfOtherNodes = plan.services.filter(
@@ -134,6 +135,7 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   const needsSourceNat =
     (hasSourceNat || usesOnlyLocalPods) &&
     (servicesOfOtherNodes.length === 0 || localPlan.services.length > 0);
+  // `routed` lists the ports whose unknown connections are relayed to another director.
   const hasRelayedPorts = packetRules.routed.some(({ vip }) => rules.pools.isRouted(vip));
   return {
     services: localPlan.services.map(({ key, service }) => [key, service]),
@@ -190,7 +192,7 @@ function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualS
 }
 
 /** Warns of addresses and ports that break a rule, and are served only because an earlier release has served them. */
-function warnOfExemptions(
+function warnOfLegacyExemptions(
   plan: VirtualServicePlan,
   { policy }: RealServerRules,
   rejections: RejectionList,

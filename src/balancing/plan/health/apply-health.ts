@@ -21,7 +21,7 @@ export interface HealthInput {
   readonly memory: HealthMemory;
   /** The services with a check state that has changed since the last call with these caches. @default all */
   readonly changed?: ReadonlySet<string> | undefined;
-  /** The current time, on the clock of the check states. */
+  /** The current time, on the monotonic clock that the health checks use. */
   readonly nowMs: number;
 }
 
@@ -29,7 +29,7 @@ export interface AppliedHealth {
   /** The desired state with health applied. It is the input object if no service has health settings. */
   readonly desired: DesiredState;
   readonly memory: HealthMemory;
-  /** When the result changes without a new probe, on the clock of the check states; undefined if never. */
+  /** The monotonic time at which the result changes without a new probe; undefined if never. */
   readonly wakeAtMs: number | undefined;
 }
 
@@ -163,11 +163,11 @@ function countFailing(
   const counts = withEdits(last?.counts ?? emptyMap, new Map(edits));
   slot.last = { desired, memory, counts };
   const failingHosts = caches.tally(hostsOf, counts).size;
-  return { services: failingHosts === 0 ? [] : joinPorts(counts.values()), failingHosts };
+  return { services: failingHosts === 0 ? [] : sumByVirtualService(counts.values()), failingHosts };
 }
 
 /** Adds up the ports of each VirtualService. They fail together, so they are not independent signs of isolation. */
-function joinPorts(counts: Iterable<FailureCounts>): readonly ServiceProbeCounts[] {
+function sumByVirtualService(counts: Iterable<FailureCounts>): readonly ServiceProbeCounts[] {
   return Array.from(Map.groupBy(counts, ({ owner }) => owner).values(), (ports) =>
     ports.reduce((a, b) => ({ ...a, serving: a.serving + b.serving, failing: a.failing + b.failing })),
   );

@@ -15,7 +15,7 @@ import { doPortsOverlap } from '../addresses/claims.ts';
 import { namedAddresses } from '../addresses/served-addresses.ts';
 import { isGatewayServer } from '../real-servers/generated-server.ts';
 import { serviceOfSlice } from '../real-servers/group-real-servers.ts';
-import { joinPorts } from '../real-servers/port-join.ts';
+import { matchServerPorts } from '../real-servers/port-join.ts';
 import type {
   DesiredRealServer,
   DesiredState,
@@ -105,6 +105,9 @@ function listCandidates(last: BridgeMemory, { declared, nowMs }: BridgeInput): R
   return bridges;
 }
 
+/**
+ * Returns those of a service's lost servers that keep serving for now, with their keys. An empty list ends the bridge.
+ */
 function listKeptServers(
   key: string,
   { service, plan }: Bridge,
@@ -180,7 +183,9 @@ function hasMismatchedPorts(realServer: RealServerResource, context: Context): b
     acceptedServices.plans.get(virtualServiceKeyOf(realServer) ?? '')?.resource.spec ?? {};
   return (
     realServer.spec.virtualServiceRef?.port === undefined &&
-    listSlices(realServer, context).some(({ spec }) => joinPorts(spec.ports, ports, 'NAT').kind === 'refused')
+    listSlices(realServer, context).some(
+      ({ spec }) => matchServerPorts(spec.ports, ports, 'NAT').kind === 'refused',
+    )
   );
 }
 
@@ -194,6 +199,7 @@ function hasSuccessor(
       ? (objects.virtualServices.get(objectKey(object)) ?? [])
       : [],
   );
+  // The controller has not accepted `pendingVirtualServices` yet, nor the newest ports of those in `awaitingPorts`.
   return [
     ...objects.pendingVirtualServices.values(),
     ...(objects.awaitingPorts?.values() ?? []),

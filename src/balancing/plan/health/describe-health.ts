@@ -24,7 +24,7 @@ export interface FailingServer {
    * address, that would let a tenant explore the network.
    */
   readonly isOwnPod: boolean;
-  /** Since when it fails, on the clock of the check states. */
+  /** Since when it fails, on the monotonic clock that the threads of the director share. */
   readonly sinceMs: number;
 }
 

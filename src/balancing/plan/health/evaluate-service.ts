@@ -7,7 +7,7 @@ import {
   isQuorumMet,
   mayBeNetworkFault,
   newFlapHistory,
-  rampWeight,
+  slowStartWeight,
 } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
 import { activateLastResorts } from '../real-servers/last-resort.ts';
@@ -18,6 +18,7 @@ import { findNodeStartTime, findUsableAt, isQuorumMember, isNode, isSettling } f
 import type { DesiredRealServer, DesiredVirtualService, Intent } from '../types.ts';
 
 export interface ServiceHealthInput extends GraceInput {
+  /** The health of this service in the last reconcile. */
   readonly before: ServiceHealth | undefined;
   /** Whether the service replaces, by a change of `portGrouping`, kernel services whose nodes already had clients. */
   readonly isRegrouped: boolean;
@@ -41,6 +42,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   for (const [key, server] of service.realServers)
     servers.set(key, evaluateServer(key, server, input, passingSinceMs));
   releaseFlappingIfNeeded(servers, input);
+  // `members` are the servers that count for the quorum.
   const members = listMembers(service, servers);
   const upCount = members.filter(({ isUp }) => isUp).length;
   const standbys = findStandbys(members, servers, upCount >= (policy.expectedUp ?? Infinity));
@@ -192,16 +194,19 @@ const noStandbys: ReadonlySet<string> = new Set();
 function findStandbys(
   members: readonly QuorumMember[],
   servers: ReadonlyMap<string, ServerHealth>,
-  isAsExpected: boolean,
+  hasExpectedUp: boolean,
 ): ReadonlySet<string> {
-  if (!isAsExpected) return noStandbys;
+  if (!hasExpectedUp) return noStandbys;
   const declining = members.filter(
     ({ key, isUp }) => !isUp && isDeclined(servers.get(key)?.checkState?.reason),
   );
   return new Set(declining.map(({ key }) => key));
 }
 
-/** The servers, with the weight of each group divided among those of its servers that are up. */
+/**
+ * Returns the servers, with the weight of each group (a RealServer with `weightOf: Group`) divided among those of its
+ * servers that are up.
+ */
 function withSharedWeights(
   { config, realServers }: DesiredVirtualService,
   isUp: (key: string) => boolean,
@@ -252,6 +257,8 @@ function evaluateServer(
   // After a restart of an isolated director, a silent server stays in the services whose weights still use it.
   const wasInUse = view.wasIsolated === true && (view.weightOf(key, serverKey) ?? 0) > 0;
   const flaps = lastHealth?.flaps ?? newFlapHistory(isPassing || wasInUse);
+  // With `hasBypass`, traffic is simply routed while the service has no server. Silent servers then get no grace
+  // period.
   const isSilent =
     check !== undefined &&
     checkState?.isUp === false &&
@@ -344,7 +351,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
   if (server.config.weight === 0) return withoutSlowStart(server);
   if (isSorryServing && !server.servesPeers) return quiesce(intent);
   if (slowStartMs === undefined) return withoutSlowStart(server);
-  const { weight, nextStepAtMs } = rampWeight(
+  const { weight, nextStepAtMs } = slowStartWeight(
     server.config.weight,
     health?.upSinceMs ?? -Infinity,
     slowStartMs,
@@ -353,7 +360,10 @@ function effectiveServerOf(input: EffectiveServerInput): {
   return { effective: { ...server, config: { ...server.config, weight } }, nextStepAtMs };
 }
 
-/** Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal. */
+/**
+ * Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal.
+ * `bridged` says what is kept through a half-written edit.
+ */
 function withServers(
   base: DesiredVirtualService,
   effectiveServers: ReadonlyMap<string, DesiredRealServer>,

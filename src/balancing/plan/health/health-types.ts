@@ -3,7 +3,10 @@ import type { DesiredVirtualService } from '../types.ts';
 
 /** What the prober and the kernel report about the servers. */
 export interface HealthView {
-  /** Returns the check state of an entry (`formatEntry`), or undefined if it has no check. */
+  /**
+   * Returns the check state of an entry, which is one real server in one kernel service (`formatEntry`), or undefined
+   * if it has no check.
+   */
   stateOf(entry: string): CheckState | undefined;
   /** The present weight in the kernel, for a server that this process sees for the first time. */
   weightOf(service: string, server: string): number | undefined;
@@ -34,8 +37,8 @@ export interface ServiceHealth {
   /** Counts the servers that should get clients according to their objects, without standbys. */
   readonly counts: { readonly up: number; readonly total: number };
   /**
-   * The keys of the servers that decline clients in their check while `expectedUp` others pass it, such as database
-   * replicas. They do not count as failing.
+   * The keys of the servers whose check says that they want no clients, such as database replicas, while as many others
+   * pass it as the user expects (`expectedUp`). They do not count as failing.
    */
   readonly standbys: ReadonlySet<string>;
   /** Whether servers count as up only because this director is or was isolated, and none responds. */

@@ -12,7 +12,7 @@ export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUn
   readonly key: string;
   readonly service: DesiredVirtualService;
   readonly view: HealthView;
-  /** The current time, on the clock of the check states. */
+  /** The current monotonic time, from the clock that also timestamps the check states. */
   readonly nowMs: number;
 }
 
@@ -30,6 +30,7 @@ export function findPassingSince({ key, service, view, isolation }: GraceInput):
   // The other kind of isolation is a lost uplink, with which no server passes.
   if (isolation !== 'MostServersFail') return sinceMs;
   for (const [serverKey, { config, check, refuses }] of service.realServers) {
+    // An entry with `refuses` is no server: the director itself refuses its clients.
     if (config.weight === 0 || refuses) continue;
     if (check === undefined) return -Infinity;
     const state = view.stateOf(formatEntry(key, serverKey));

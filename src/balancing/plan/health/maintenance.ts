@@ -16,6 +16,7 @@ export function quiesceDirector(desired: DesiredState, caches = new Caches()): D
 }
 
 function quiesceService(service: DesiredVirtualService): DesiredVirtualService {
+  // Services for the director's own probes (`isForProbes`) and on its node's address (`isOnNode`) keep their weights.
   if (service.isForProbes || service.isOnNode) return service;
   const realServers = new Map([...service.realServers].map(([key, server]) => [key, quiesceServer(server)]));
   return { ...service, realServers };

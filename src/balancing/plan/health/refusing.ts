@@ -24,6 +24,7 @@ type Rules = Pick<DesiredState, 'ruleSources'>;
  */
 export function canTakeOutRefusing(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
   const { key, owner } = service;
+  // `ruleSources.parts` has the input of each VirtualService for the iptables rules, including its FTP control ports.
   const isFtp = ruleSources.parts
     .get(objectKey(owner))
     ?.ftp?.some(({ port }) => key.kind === 'address' && key.port === port);

@@ -5,7 +5,7 @@ import type { Allocations, DesiredState, DesiredVirtualService } from '../types.
 import type { HealthMemory, ServiceHealth } from './health-types.ts';
 import { isQuorumMember } from './settling.ts';
 
-/** Whether this director can serve one kernel service. */
+/** Whether this director can serve one kernel service. `name` is the key of the service. */
 interface ServiceReach {
   readonly name: string;
   readonly vips: readonly IpAddress[];
@@ -60,6 +60,7 @@ function reachOf(
 ): ReachWithoutVips | undefined {
   // No election can move the address of a node.
   if (service === undefined || service.isForProbes || service.isOnNode) return undefined;
+  // An entry with `refuses` is no server: the director itself refuses its clients.
   const serversWithWeight = [...service.realServers.values()].filter(
     ({ config, refuses }) => config.weight > 0 && !refuses,
   );
@@ -67,7 +68,8 @@ function reachOf(
   if (serversWithWeight.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
   const members = serversWithWeight.filter(isQuorumMember);
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
-  // A sorry server that is up only because the director is isolated does not respond, so it is no fallback.
+  // A server with `graceUntilMs` does not respond, and counts as up only because the director is or was isolated. Such
+  // a sorry server is no fallback.
   const hasSorryPage =
     isSorryServing &&
     [...(health?.servers ?? [])].some(
@@ -142,9 +144,10 @@ function listVips(vipOrMark: VipOrMark, vipsOfMark: ReturnType<typeof vipsByMark
 }
 
 /**
- * Returns the services that this director may be unable to serve because it is isolated. That is all of them, unless
- * the only sign is that most checked servers fail, and these belong to one of several namespaces. Their failures then
- * say nothing about the others.
+ * Returns the services that this director may be unable to serve because it is isolated. That is normally all of them.
+ * The exception is if the only sign of isolation is that most checked servers fail, and these all belong to one of
+ * several namespaces. Only their services are then returned, because their failures say nothing about the other
+ * namespaces.
  */
 export function listIsolatedServices(
   health: HealthMemory,

@@ -29,6 +29,7 @@ export function isNode(server: DesiredRealServer | undefined): boolean {
  * Returns when the nodes of a new service start to get clients, or undefined if they do now. They wait for
  * `startDelayMs`, in which kube-proxy installs its rules. The delay begins when the first node is up; until then the
  * result is Infinity. Nodes that the kernel already uses are not new.
+ * @param before the service's health in the last reconcile. Its `base` is the service as the objects described it then.
  */
 export function findNodeStartTime(
   { policy: { startDelayMs } }: DesiredVirtualService,
@@ -36,8 +37,8 @@ export function findNodeStartTime(
   nodes: readonly { readonly isUp: boolean; readonly isInUse: boolean }[],
   nowMs: number,
 ): number | undefined {
-  const wasToNodes = before?.base.policy.startDelayMs !== undefined;
-  const isNew = wasToNodes ? before.startsAtMs !== undefined : !nodes.some(({ isInUse }) => isInUse);
+  const hadNodeServers = before?.base.policy.startDelayMs !== undefined;
+  const isNew = hadNodeServers ? before.startsAtMs !== undefined : !nodes.some(({ isInUse }) => isInUse);
   if (startDelayMs === undefined || !isNew) return undefined;
   if (!nodes.some(({ isUp }) => isUp)) return Infinity;
   const { startsAtMs = Infinity } = before ?? {};

@@ -26,6 +26,10 @@ const withVips = (desired: DesiredState, { vips }: Pick<DesiredState, 'vips'>): 
   vips,
 });
 
+/**
+ * Moves the routed VIPs in `lost`, or all if that is undefined, to `lo` (`withdrawnVipDevice`), where BGP does not
+ * announce them.
+ */
 function withdraw(
   vips: readonly VipBinding[],
   { lost }: { readonly lost: readonly IpAddress[] | undefined },
@@ -116,8 +120,8 @@ function listLost(down: VipsAndMarks, { up, vips, marks }: ServingInputs): Reado
 }
 
 /**
- * Withdraws the VIPs without a working real server, in the pools that ask for it. A floating address stays, because a
- * program of the host may serve it.
+ * Withdraws the VIPs without a working real server, in the pools that ask for it. A floating address (one of a pool's
+ * `floatingAddresses`, which needs no service) stays, because a program of the host may serve it.
  * @param effective the desired state after health checks
  */
 export function withdrawUnservedVips(effective: DesiredState, caches = new Caches()): DesiredState {

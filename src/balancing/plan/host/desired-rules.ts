@@ -44,7 +44,8 @@ import type {
 export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 
 /**
- * The iptables rules of one VirtualService. The omitted lists are added later, from the pools, the host's facts and the
+ * The iptables rules of one VirtualService, as lists of the addresses and ports that need each kind of rule.
+ * `computePacketRulesPart` explains them. The omitted lists are added later, from the pools, the host's facts and the
  * kernel's table.
  */
 export type PacketRulesPart = Omit<
@@ -175,6 +176,7 @@ interface PacketRulesInput {
   readonly hasNodePaths: boolean;
 }
 
+/** The rules of one VirtualService or one address, of which any list may be missing. */
 type Part = Partial<AddressRules & PacketRulesPart>;
 
 const lastHostRules = cacheSlot<RuleSources['host']>(isEqualJson);
@@ -194,6 +196,8 @@ export function collectRuleSources(
     caches.map(toFloatingPart, floating),
     caches.map(toSourcePart, sourceVips),
   ]);
+  // `directPorts` says for which DR and TUN ports the rules control conntrack: for all, only for services without a
+  // server on this host (`Remote`), or for none.
   const { directTracking, ports: directPorts } = chooseTracking(needs, facts);
   const settings: PartSettings = {
     directPorts,

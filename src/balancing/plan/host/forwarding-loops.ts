@@ -29,7 +29,8 @@ export function breakLoops(
     const peers = directServers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
     const role = findRole(localServers, vips, rules);
-    // `servesPeers` notes that other directors send clients to this host's server. A backup gets `Only` those.
+    // `servesPeers` notes that other directors send clients to this host's server. It is `Only` on a VRRP backup, which
+    // gets no other clients.
     const servesPeers = role === 'Backup' ? 'Only' : 'Also';
     if (getsClientsOfPeers(directServers, vips, rules))
       for (const [name, server] of localServers) service.realServers.set(name, { ...server, servesPeers });
@@ -48,6 +49,7 @@ export function breakLoops(
       if (role === undefined && (config.weight > 0 || lastResort)) service.omitsPeers = true;
     }
     // A VRRP backup uses only its own server. It keeps the others as standbys, so that they are checked for a takeover.
+    // A last resort among them gets clients only while no other server takes any.
     for (const [name, server] of role === 'Backup' ? service.realServers : []) {
       const { key, config, isSorry } = server;
       const isLastResort = config.weight > 0 && !isSorry && otherDirectors?.has(key.rip) !== true;

@@ -48,6 +48,7 @@ function listReplyPorts(pair: ServicePair): ReadonlySet<string> {
     ...(ownObserved?.realServers.values() ?? []),
   ]) {
     if (config.forwarding !== 'NAT') continue;
+    // Servers are grouped by /24 or /64, so that each network needs only one set of rules.
     const network = maskAddress(key.rip, serverNetworkBits[ipFamily(key.rip)]);
     for (const { protocol, port, endPort } of spans)
       replyPorts.add(`${network} ${protocol} ${key.port || port} ${key.port || endPort}`);

@@ -32,7 +32,9 @@ export function computeNodePaths({
     path === undefined ? [] : [{ addresses, path }],
   );
   const ownDirector = directors.find(({ addresses }) => addresses.some((ip) => ownAddresses.includes(ip)));
-  const uplink = ownDirector?.addresses.map((ip) => uplinkTo(ip, uplinks)).find((each) => each !== undefined);
+  const uplink = ownDirector?.addresses
+    .map((ip) => uplinkTo(ip, uplinks))
+    .find((candidate) => candidate !== undefined);
   if (ownDirector === undefined || uplink === undefined) return undefined;
   const isOnUplink = (ip: IpAddress): boolean => uplinkTo(ip, [uplink]) !== undefined;
   return {

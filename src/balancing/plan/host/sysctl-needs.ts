@@ -77,6 +77,7 @@ export function joinSysctlNeeds(
   bindings: readonly VipBinding[],
   facts: DirectorFacts,
 ): SysctlNeeds {
+  // Whether a routed VIP has the scheduler `mh`. `needs` has only such VIPs.
   const hasRoutedHash = bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip));
   return {
     hasServices: needs.has('hasServices'),
@@ -99,6 +100,7 @@ export function joinSysctlNeeds(
     hasRoutedRelay:
       isRelayComplete(facts) &&
       (!hasRoutedHash || needs.has('hasRelayedPorts')) &&
+      // A VIP with `isDual` is announced on an uplink as well, and so does not count as routed here.
       bindings.some(({ device, isDual }) => device === routedVipDevice && isDual !== true),
     hasRoutedIpv4Vips: bindings.some(
       ({ vip, device }) => device === routedVipDevice && ipFamily(vip) === 'IPv4',

@@ -25,9 +25,10 @@ export interface TrackingChoice {
 const noRules: TrackingChoice = { directTracking: undefined, ports: 'None' };
 
 /**
- * `stateRules` say how the host's firewalls use conntrack states: `TestsNew` matches the state NEW, `AdmitsOnlyNew`
- * admits new connections but no untracked packets, and `DropsInvalid` (iptables) and `NativeDropsInvalid` (nftables)
- * drop INVALID packets. `denyingChains` are the chains in which other programs deny or redirect packets.
+ * `needs` has the features that any service uses, such as DR or SNAT. `stateRules` say how the host's firewalls use
+ * conntrack states: `TestsNew` matches the state NEW, `AdmitsOnlyNew` admits new connections but no untracked packets,
+ * and `DropsInvalid` (iptables) and `NativeDropsInvalid` (nftables) drop INVALID packets. `denyingChains` are the
+ * chains in which other programs deny or redirect packets.
  */
 export function chooseTracking(
   needs: AllNeeds,

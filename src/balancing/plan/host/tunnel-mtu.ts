@@ -32,7 +32,7 @@ export function tunnelMtu(rip: IpAddress, tunnel: Tunnel, uplinks: readonly Upli
   return mtuTowards(rip, uplinks) - tunnelOverhead(ipFamily(rip), tunnel);
 }
 
-/** TCP payload of an inner packet of that size: headers without options. */
+/** Returns the TCP payload that fits an inner packet of this size, if its IP and TCP headers have no options. */
 export function segmentSize(innerMtu: number, inner: IpFamily): number {
   return innerMtu - (inner === 'IPv4' ? 40 : 60);
 }

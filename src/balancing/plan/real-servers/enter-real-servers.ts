@@ -48,12 +48,14 @@ export function addRealServers(
     realServers.flatMap(({ metadata, spec }) => (spec.backup === true ? metadata.name : [])),
   );
   const slicesByIsBackup = Map.groupBy(slices, ({ spec }) => backups.has(spec.realServerName));
-  // Backups and regular servers get names for their target ports separately.
+  // A target port without a name is assigned to virtual ports here. That is done separately for backups and regular
+  // servers.
   const slicesOf = Map.groupBy(
     [...slicesByIsBackup.values()].flatMap((tier) => nameTargetPorts(plan, realServers, tier, rejections)),
     ({ spec }) => spec.realServerName,
   );
   for (const resource of realServers) {
+    // This validates the endpoints of the RealServer, and turns them into entries for the plan's kernel services.
     const { entries, problems, warning } = joinRealServer(
       resource,
       plan,
@@ -81,6 +83,8 @@ export function addRealServers(
   for (const { entry, resource } of displaced) {
     const winner = winnersByService.get(entry.service)?.get(entry.key);
     if (winner === undefined || winner.resource === resource) continue;
+    // `isSorry` marks the server of a backup. The `intent` of a server is `Serving`, or else the reason why it gets
+    // weight 0.
     if (entry.realServer.isSorry && winner.entry.realServer.intent === 'Serving')
       sharedBackups.set(resource, winner.resource);
     if (entry.realServer.intent !== 'Serving' || winner.entry.realServer.intent !== 'Serving') continue;
@@ -160,6 +164,7 @@ function reportProblems(
     // The same finding recurs for every port and every slice.
     const text = `${finding.reason} ${finding.message}`;
     if (reported.has(text)) continue;
+    // A problem with an `endpoint` rejects only that endpoint, and any other problem rejects the whole RealServer.
     isServed &&= finding.endpoint !== undefined;
     if (reported.size < maxEndpointRejections) rejections.reject(finding);
     else unreportedCount++;

@@ -111,7 +111,10 @@ interface Demand {
   readonly plan: VirtualServicePlan;
   readonly members: readonly RealServerDemand[];
   readonly entries: number;
-  /** The last result of `cutGroup`, which must keep its identity to be cached. */
+  /**
+   * The last result of `cutGroup`, which must keep its identity to be cached. `count` is the number of RealServers and
+   * endpoints that it has kept.
+   */
   cut?: { readonly count: number; readonly group: ServiceGroup };
 }
 

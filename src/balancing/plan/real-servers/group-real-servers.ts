@@ -53,6 +53,10 @@ export function groupRealServers(
 
 type Servers = readonly RealServerResource[] | undefined;
 
+/**
+ * Sorts the RealServers of a VirtualService by their position in the list of objects, because some schedulers depend on
+ * that order. Returns the `last` result if it is the same.
+ */
 function sortServers(
   servers: readonly RealServerResource[],
   _name: string,

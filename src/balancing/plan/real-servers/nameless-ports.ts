@@ -43,6 +43,7 @@ export function nameTargetPorts(
       slices.some((other) =>
         other.spec.ports.some((targetPort) => targetPort.name === name && targetPort.port === port),
       );
+    // Chooses the virtual ports for this target port. Only NAT can change a port, and not that of a range.
     const choose = (preferred: readonly VirtualPort[]): readonly VirtualPort[] =>
       (preferred.length > 0 ? preferred : spec.ports.filter(hasSameTarget)).filter(
         (virtual) => virtual.port === port || (isNat && virtual.endPort === undefined),

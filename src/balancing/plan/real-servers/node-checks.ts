@@ -8,7 +8,8 @@ const nodePorts = { first: 30_000, last: 32_767 };
 
 /**
  * Whether the health check of a RealServer may probe the node of an endpoint. A tenant owns its pods but not their
- * node, so it may probe only the health port of its Service, or a node that a pool allows it as a real server.
+ * node, so it may probe only the `healthCheckNodePort` of its Service (`nodeHealthPort`), or a node that a pool allows
+ * it as a real server.
  */
 export function mayProbeNode(
   { nodeHealthPort }: Endpoint,

@@ -53,6 +53,7 @@ export function findNode(
   if (host === undefined)
     return reject('NodeAddressMissing', `is on node ${nodeName}, which has no internal ${family} address.`);
   const isOwn = ownAddresses.has(host);
+  // A node has a `path` if it is a director. This finds the same path among those that this director can use.
   const path = nodePaths?.nodes.find(({ hardwareAddress }) => hardwareAddress === node.path?.hardwareAddress);
   const rip = path?.addresses.find((each) => ipFamily(each) === family);
   if (rip !== undefined && (isOwn || method === 'DR')) return { rip, host, isDirect: true };
@@ -85,6 +86,7 @@ export function withDirectRouting(server: DesiredRealServer): DesiredRealServer 
 /** Merges the real servers of a node's endpoints into one real server for the node. */
 export function mergeNodeEndpoints(endpoints: readonly DesiredRealServer[]): DesiredRealServer {
   const serving = endpoints.filter(({ intent }) => intent === 'Serving');
+  // `intent` says whether a server stays in the kernel (`Serving`), or why it gets weight 0.
   const first = serving[0] ?? endpoints.find(({ intent }) => intent === 'Unready') ?? endpoints[0];
   if (first === undefined) throw new Error('a node has endpoints');
   if (serving.length > 0) {

@@ -3,31 +3,32 @@ import type { Reason } from '#base';
 import type { ForwardingMethod } from '#ipvs/pure';
 
 /** A virtual port and the port that a RealServer serves it on. */
-export interface JoinedPort {
+export interface MatchedPort {
   readonly virtual: VirtualPort;
   readonly port: number;
 }
 
 /** The matched ports of a RealServer, or why they are rejected (`refused`). */
-export type PortJoin =
-  | { readonly kind: 'joined'; readonly ports: readonly JoinedPort[] }
+export type PortMatch =
+  | { readonly kind: 'joined'; readonly ports: readonly MatchedPort[] }
   | { readonly kind: 'refused'; readonly problem: FieldProblem };
 
 /**
  * Matches the ports of a RealServer with the virtual ports, by name. A RealServer without ports uses the virtual ports.
  * A single unnamed port matches the only virtual port. A RealServer with ports serves only those that it lists.
  * @param method with `Node`, packets go to the virtual port of a node, which knows the ports of its pods
+ * @param isIntercepting whether the servers are transparent caches, which changes only the advice in a message
  */
-export function joinPorts(
+export function matchServerPorts(
   ports: RealServerSpec['ports'],
   virtualPorts: readonly VirtualPort[],
   method: ForwardingMethod | 'Node',
   { isIntercepting = false }: { readonly isIntercepting?: boolean } = {},
-): PortJoin {
+): PortMatch {
   if (ports.length === 0) {
     return { kind: 'joined', ports: virtualPorts.map((virtual) => ({ virtual, port: virtual.port })) };
   }
-  const joined: JoinedPort[] = [];
+  const joined: MatchedPort[] = [];
   for (const [index, { name, port }] of ports.entries()) {
     const virtual = findVirtualPort(name, virtualPorts);
     if (virtual === undefined)
@@ -64,8 +65,8 @@ export function joinPorts(
  * The real-server port of a service that groups all virtual ports (a mark service). The kernel has a single port per
  * real server there; 0 keeps the port of the packet.
  */
-export function joinPortsTogether(
-  joined: readonly JoinedPort[],
+export function findMarkServicePort(
+  joined: readonly MatchedPort[],
   virtualPorts: readonly VirtualPort[],
 ): { readonly port: number } | { readonly problem: FieldProblem } {
   const missing = virtualPorts.find((virtual) => !joined.some((join) => join.virtual === virtual));
@@ -111,6 +112,6 @@ function describe({ name, protocol, port, endPort }: VirtualPort): string {
   return name === undefined ? `${range}/${protocol} (without a name)` : `${name} (${range}/${protocol})`;
 }
 
-function rejectPort(index: number, field: string, reason: Reason, message: string): PortJoin {
+function rejectPort(index: number, field: string, reason: Reason, message: string): PortMatch {
   return { kind: 'refused', problem: { path: ['spec', 'ports', index, field], reason, message } };
 }

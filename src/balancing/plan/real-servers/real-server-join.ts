@@ -13,7 +13,7 @@ import { realServerNeedsCluster } from '../needs-cluster.ts';
 import { isGatewayServer } from './generated-server.ts';
 import { mayProbeNode, warnOfNodeCheck } from './node-checks.ts';
 import { findNode, isDeliveredToNodes, mergeNodeEndpoints, type EndpointTarget } from './node-delivery.ts';
-import { joinPorts, joinPortsTogether, portNotFoundMessage, type JoinedPort } from './port-join.ts';
+import { matchServerPorts, findMarkServicePort, portNotFoundMessage, type MatchedPort } from './port-join.ts';
 import { checkMessage, checkProblemOnHost } from '../checks/server-check.ts';
 import { validateRefusingServer, refusingEntries } from './refusing-server.ts';
 import {
@@ -38,13 +38,13 @@ export interface RealServerJoin {
 }
 
 /**
- * Joins one RealServer object to the services of its VirtualService.
+ * Turns one RealServer object into entries of the kernel services of its VirtualService. It thereby *joins* them.
  *
  * Each endpoint is validated separately, and a rejected one does not affect the others. An error in the object itself
  * (its check, its ports) rejects all of them.
  *
- * NAT and DR join addresses to VIPs of the same family. TUN can carry either family in the other, so a RealServer
- * without an address of a VIP's family joins it with the addresses that it has.
+ * With NAT and DR, an address joins only VIPs of its own family. TUN can carry either family in the other, so a
+ * RealServer without an address of a VIP's family joins it with the addresses that it has.
  */
 export function joinRealServer(
   resource: RealServerResource,
@@ -84,7 +84,7 @@ export function joinRealServer(
   const admitted: AdmittedSlice[] = [];
   for (const slice of slices) {
     const admission = admitSlice(slice, context);
-    problems.push(...admission.findings.filter(isReported));
+    problems.push(...admission.problems.filter(isReported));
     if (admission.admitted !== undefined) admitted.push(admission.admitted);
   }
   const isNodeCheckForbidden =
@@ -131,7 +131,7 @@ interface EndpointWithDestination extends EndpointTarget {
 /** A slice with matched ports and the endpoints that may serve. */
 interface AdmittedSlice {
   readonly slice: RealServerSliceResource;
-  readonly ports: readonly JoinedPort[];
+  readonly ports: readonly MatchedPort[];
   /** The port in a mark service, where 0 keeps every virtual port. Undefined if each port has its own service. */
   readonly togetherPort: number | undefined;
   readonly endpoints: readonly EndpointWithDestination[];
@@ -144,10 +144,10 @@ interface AdmittedSlice {
 function admitSlice(
   slice: RealServerSliceResource,
   context: JoinContext,
-): { readonly admitted: AdmittedSlice | undefined; readonly findings: readonly ObjectProblem[] } {
+): { readonly admitted: AdmittedSlice | undefined; readonly problems: readonly ObjectProblem[] } {
   const { resource, owner, virtualService, method, isToNodes } = context;
   const virtualPorts = servedPorts(context);
-  const findings: ObjectProblem[] = [];
+  const problems: ObjectProblem[] = [];
   const endpoints: EndpointWithDestination[] = [];
   for (const endpoint of slice.spec.endpoints) {
     const { address } = endpoint;
@@ -158,7 +158,7 @@ function admitSlice(
       (isToNodes ? findNode(endpoint, method, context.rules) : { rip: address, host: address });
     if ('rip' in destination) endpoints.push({ endpoint, ...destination });
     else
-      findings.push({
+      problems.push({
         object: owner,
         path: pathOf(resource.spec, address),
         endpoint: address,
@@ -167,30 +167,30 @@ function admitSlice(
   }
   const reject = ({ path, reason, message }: Pick<ObjectProblem, 'path' | 'reason' | 'message'>) => ({
     admitted: undefined,
-    findings: [...findings, { object: owner, path, reason, message }],
+    problems: [...problems, { object: owner, path, reason, message }],
   });
-  const isCache = isIntercepting(virtualService.resource.spec);
-  const join = joinPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, {
-    isIntercepting: isCache,
+  const interceptsNetworks = isIntercepting(virtualService.resource.spec);
+  const join = matchServerPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, {
+    isIntercepting: interceptsNetworks,
   });
   if (join.kind === 'refused') return reject(join.problem);
   const { ports } = join;
   const isTogether = virtualService.resource.spec.portGrouping === 'Together';
-  const together = isTogether ? joinPortsTogether(ports, virtualPorts) : undefined;
+  const together = isTogether ? findMarkServicePort(ports, virtualPorts) : undefined;
   if (together !== undefined && 'problem' in together) return reject(together.problem);
   const togetherPort = together?.port;
 
   const allowedEndpoints = endpoints.filter(({ endpoint: { address }, host }) => {
-    const finding =
+    const problem =
       // With `deliverTo: Node`, the ports need no check: a node does not have the VIP, so its own programs get none of
       // these packets.
       (isToNodes ? undefined : validateServerPorts(host, ports, togetherPort, context)) ??
       validateHealthCheckPort(host, context);
-    if (finding !== undefined)
-      findings.push({ object: owner, endpoint: address, reason: 'ControlPort', ...finding });
-    return finding === undefined;
+    if (problem !== undefined)
+      problems.push({ object: owner, endpoint: address, reason: 'ControlPort', ...problem });
+    return problem === undefined;
   });
-  return { admitted: { slice, ports, togetherPort, endpoints: allowedEndpoints }, findings };
+  return { admitted: { slice, ports, togetherPort, endpoints: allowedEndpoints }, problems };
 }
 
 /** The field of the RealServer that led to an endpoint. */
@@ -262,7 +262,7 @@ function validateEndpoint(
   const { resource, virtualService, method, isToNodes } = context;
   const rules = isOnOwnVip(ip, context) ? { ...context.rules, vips: new Set<IpAddress>() } : context.rules;
   const { namespace } = resource.metadata;
-  // The ports are checked once they are joined.
+  // The ports are checked later, once they are matched with the virtual ports.
   const rejection = rejectServer({ address: ip, namespace, isPod: podUID !== undefined, ports: [] }, rules);
   if (rejection !== undefined)
     return { reason: rejection.reason, message: describeServerRejection(ip, rejection, 'real server') };
@@ -294,7 +294,7 @@ function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, rules }: 
 
 function validateServerPorts(
   ip: IpAddress,
-  ports: readonly JoinedPort[],
+  ports: readonly MatchedPort[],
   togetherPort: number | undefined,
   { resource, virtualService, method, rules }: JoinContext,
 ): Pick<ObjectProblem, 'path' | 'reason' | 'message'> | undefined {
@@ -364,6 +364,6 @@ function mergeEntriesByNode(entries: readonly RealServerEntry[]): RealServerEntr
 }
 
 /** Port 0 keeps all virtual ports of a mark service, so the check uses the first one. */
-function checkedPort(port: number, ports: readonly JoinedPort[]): number {
+function checkedPort(port: number, ports: readonly MatchedPort[]): number {
   return port === 0 ? (ports[0]?.port ?? 0) : port;
 }

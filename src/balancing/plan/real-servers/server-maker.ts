@@ -57,7 +57,7 @@ export interface RealServerRules {
   readonly isOnLink: (ip: IpAddress) => boolean;
 }
 
-/** A RealServer and the VirtualService that it belongs to. */
+/** A RealServer joined with the VirtualService that it belongs to: the input for building its real servers. */
 export interface JoinContext {
   readonly resource: RealServerResource;
   readonly owner: ObjectRef;
@@ -121,6 +121,7 @@ export class ServerMaker {
     const isDrainedBySpec = drainsAddress(resource.spec, endpoint.address);
     const isDrained = isDrainedBySpec || isEndpointDraining;
     const config = this.#config(isDrained ? 0 : weight);
+    // A last resort is a draining endpoint that still gets clients while no other server serves.
     const isLastResort = lastResort === true && !isDrainedBySpec && weight > 0;
     const server: DesiredRealServer = {
       key,
@@ -158,7 +159,7 @@ export class ServerMaker {
 
 /**
  * Returns why a draining endpoint gets no clients, which decides what happens to its connections. Only a terminating
- * pod has a deadline.
+ * pod has a deadline. `Standby` stands for a pod or node that is drained.
  */
 function intentOfDraining(
   { notReady, deadline }: Endpoint,

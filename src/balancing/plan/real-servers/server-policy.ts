@@ -76,7 +76,8 @@ export function rejectServer(
     isPod ? 'Pod' : allowedControlPorts.length > 0 ? 'ControlPlane' : 'Static',
   );
   if (rejection !== undefined) return rejection;
-  // The address of a node is a loop only on the ports of its services, which `findLoop` knows.
+  // A server on a node's address that serves as a VIP is a loop only on the ports of that VIP's services. `findLoop`
+  // checks those ports.
   if (vips?.has(address) === true && !pools.nodeAddresses.includes(address))
     return { reason: 'AddressIsVirtual', why: 'is a virtual address' };
   const rejections: readonly (ServerRejection | undefined)[] = [
@@ -151,7 +152,7 @@ function rejectForeignPod(
 export const podNotConfirmed = 'PodNotConfirmed';
 
 /** An endpoint of an EndpointSlice, with the object that its `targetRef` names. */
-interface ClaimingEndpoint {
+interface EndpointWithTarget {
   readonly address: IpAddress;
   readonly target:
     | {
@@ -177,7 +178,7 @@ interface PodIdentity {
  * @returns undefined for a static address
  */
 export function confirmPod<Pod extends PodIdentity>(
-  { address, target }: ClaimingEndpoint,
+  { address, target }: EndpointWithTarget,
   namespace: string,
   pods: {
     pod(namespace: string, name: string): Pod | undefined;

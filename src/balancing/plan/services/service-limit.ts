@@ -4,7 +4,10 @@ import { ownerName, type AcceptedAddresses } from '../addresses/address-records.
 import type { RejectionList } from '../rejections.ts';
 import type { AddressRecords } from '../types.ts';
 
-/** Each pair of a VIP and a port is an IPVS service, or an iptables rule with `portGrouping: Together`. */
+/**
+ * The limits on pairs of a VIP and a port, on a director and in one namespace (tenant). Each pair is an IPVS service,
+ * or an iptables rule with `portGrouping: Together`.
+ */
 export const maxServices = { total: 80_000, perTenant: 40_000 };
 
 /**

@@ -89,6 +89,7 @@ export function planSeparateServices(
     resource.spec.ports.map((port) => {
       const key = { kind: 'address', protocol: port.protocol, vip, port: port.port } as const;
       const servicePlan = planKernelService({ ...base, key, vips: [vip], ports: [port] });
+      // `isOnNode` marks a service whose VIP is a node's own address.
       return nodeAddresses.includes(vip)
         ? { ...servicePlan, service: { ...servicePlan.service, isOnNode: true as const } }
         : servicePlan;

@@ -12,6 +12,7 @@ export class CapacityLearner {
   #lastDeviation = 0;
   #variation = usualVariation;
 
+  /** The learnt capacity: the work, usually connections, that the server completes per second at full CPU. */
   get estimate(): number | undefined {
     return this.#estimate;
   }
@@ -89,14 +90,17 @@ const minWork = 5;
 const minUtilisation = 0.02;
 /** The estimate is the plain mean of this many values; after that, old values decay. */
 const plainMeanCount = 4;
+/** The usual gain: the largest fraction of the difference by which the estimate moves towards a measured value. */
 const slowGain = 0.2;
 /** The gain when two values in a row show the same change (a noisy neighbour, a throttled CPU, a new version). */
 const fastGain = 0.7;
+/** A measured value that differs from the estimate by more than this fraction shows a change, and not just noise. */
 const clearDeviation = 0.25;
 /** With few requests, successive values differ by a tenth to a fifth. */
 const usualVariation = 0.2;
 /** The number of completions at which the gain is half of its maximum. */
 const gainHalfWork = 100;
+/** Beyond this log ratio between a measured value and the estimate, even a few completions give a high gain. */
 const largeLogRatio = Math.log(3);
 /** The log ratio beyond `largeLogRatio` at which the gain is half of its maximum. */
 const gainHalfDifference = 0.5;

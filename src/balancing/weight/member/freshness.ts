@@ -11,8 +11,9 @@ export interface Freshness {
 /**
  * Sets `metricAgeMs`, `isFresh` and `fade` in the trace of every member, which holds the numbers behind its weight.
  * With stale metrics, the capacity estimates are held for some time. Then they fade to the start shares, which apply
- * before any load is known, while `fade` goes from 0 to 1. For one server that begins after minutes, because the others
- * are still measured. For the whole pool it begins later, because old estimates are still better than none.
+ * before any load is known, while `fade` goes from 0 to 1. If only one server lacks metrics, the fading begins after
+ * three minutes, because the others are still measured. If most of the pool lacks them, it begins after ten, because
+ * old estimates are still better than none.
  *
  * @param sinceMs when the controller began to read metrics
  */
@@ -36,7 +37,10 @@ export function measureFreshness(members: readonly PoolMember[], nowMs: number, 
   return { isPanic, unreported };
 }
 
-/** Added to the window, so that three scrapes of metrics-server may be missing. */
+/**
+ * A sample is stale when it is older than its averaging window plus this time, so three scrapes of metrics-server may
+ * be missing.
+ */
 const staleAfterMs = 45_000;
 /** For this long, it is normal that a new server has no metrics. */
 const youngMs = 90_000;

@@ -92,7 +92,9 @@ export interface Pool {
  */
 export interface PolicyOutcome {
   readonly reason: WeightReason;
+  /** Whether the weights follow the load. */
   readonly isFromLoad: boolean;
+  /** Whether too few servers have fresh metrics, so that the estimates are frozen. */
   readonly isPanic: boolean;
   readonly missing?: MissingInputs;
   readonly message: string;
@@ -153,7 +155,8 @@ export interface WeightTrace {
   // The share in effect: it approaches the target share in limited steps, and includes the ramp.
   level: number;
   exactWeight: number;
-  // This field and the next two are only for LVSDynamicFeedback.
+  // This field and the next two are only for LVSDynamicFeedback: the sum of the `loads` by their shares, where 1 is
+  // full, the change of the weight in the last period, and the inputs of that sum.
   aggregateLoad: number | undefined;
   weightChange: number | undefined;
   loads: readonly (readonly [input: string, value: number, share: number])[];

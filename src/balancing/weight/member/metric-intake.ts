@@ -37,8 +37,9 @@ export class MetricIntake {
   }
 
   /**
-   * Calls `use` for each sample for which the connections of its window are known by now, and for each unusable one
-   * with the reason.
+   * Calls `use` for each sample whose window the history of connections covers by now, and for each unusable one with
+   * the reason. The other samples go on waiting.
+   * @param knownUntilMs the time up to which the server's connection counts are known
    */
   take(
     nowMs: number,

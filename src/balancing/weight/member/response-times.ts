@@ -8,7 +8,7 @@ export class ResponseTimes {
   #passes = 0;
   /** When a health check last took about as long as the mean, or longer. */
   #slowAtMs = -Infinity;
-  #failing = 0;
+  #failureRate = 0;
 
   add({ atMs, probeMs }: Pick<ConnectionReading, 'atMs' | 'probeMs'>): void {
     if (!(atMs > this.#atMs)) return;
@@ -17,7 +17,7 @@ export class ResponseTimes {
     // If no check has passed for a long time, the server is assumed to have none.
     if (!hasPassed && atMs - this.#passedMs > forgetAfterMs) return;
     this.#atMs = atMs;
-    this.#failing += gain * ((hasPassed ? 0 : 1) - this.#failing);
+    this.#failureRate += gain * ((hasPassed ? 0 : 1) - this.#failureRate);
     if (!hasPassed) return;
     this.#passedMs = atMs;
     // The average begins as a plain mean. Otherwise the first check would outweigh those of the next 20 seconds.
@@ -33,8 +33,8 @@ export class ResponseTimes {
   }
 
   /** The fraction of the health checks that fail. */
-  failing(nowMs: number): number {
-    return nowMs - this.#passedMs < forgetAfterMs ? this.#failing : 0;
+  failureRate(nowMs: number): number {
+    return nowMs - this.#passedMs < forgetAfterMs ? this.#failureRate : 0;
   }
 }
 

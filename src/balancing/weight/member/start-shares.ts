@@ -30,11 +30,11 @@ export function computeStartShares(
   usesRequests: boolean,
 ): StartShares {
   const configured = toShares(servers.map((server) => server.configuredWeight ?? defaultWeight));
-  const limits = allPositive(servers.map((server) => server.cpuLimitCores));
-  const requests = usesRequests ? allPositive(servers.map((server) => server.cpuRequestCores)) : undefined;
+  const limits = ifAllPositive(servers.map((server) => server.cpuLimitCores));
+  const requests = usesRequests ? ifAllPositive(servers.map((server) => server.cpuRequestCores)) : undefined;
   const capacities = limits ?? requests;
-  const areWeightsChosen = base === 'Prior' && configured.some((share) => Math.abs(share - 1) > 1e-9);
-  if (areWeightsChosen || capacities === undefined) {
+  const followsConfiguredWeights = base === 'Prior' && configured.some((share) => Math.abs(share - 1) > 1e-9);
+  if (followsConfiguredWeights || capacities === undefined) {
     const start = base === 'Prior' ? configured : configured.map(() => 1);
     return {
       base,
@@ -56,7 +56,8 @@ export function toShares(values: readonly number[]): number[] {
   return values.map((value) => (mean > 0 ? value / mean : 1));
 }
 
-function allPositive(values: readonly (number | undefined)[]): readonly number[] | undefined {
+/** Returns the values if every one is a positive number, and otherwise undefined. */
+function ifAllPositive(values: readonly (number | undefined)[]): readonly number[] | undefined {
   const positiveValues = values.filter((value) => value !== undefined && Number.isFinite(value) && value > 0);
   return values.length > 0 && positiveValues.length === values.length
     ? positiveValues.map(Number)

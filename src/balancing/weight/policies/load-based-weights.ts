@@ -35,7 +35,10 @@ export interface LoadBasedOptions {
   readonly meanWeight: number;
   /** Whether pod metrics are used at all. */
   readonly hasMetrics: boolean;
-  /** Whether a server's kernel alone replies to the health check, so that it says nothing about the program's speed. */
+  /**
+   * Whether a server's kernel alone replies to the health check, so that the check says nothing about the program's
+   * speed.
+   */
   readonly hasKernelChecks: boolean;
   /** Whether the directors ramp up new servers themselves. */
   readonly directorsRamp: boolean;
@@ -159,8 +162,8 @@ export class LoadBasedWeights implements PolicyEngine {
   }
 
   /**
-   * Under wrr, each write makes the kernel restart its round at the first server. If writes came faster than rounds,
-   * the last server would get no connections.
+   * Whether enough time has passed to write weights again. Under wrr, each write makes the kernel restart its round at
+   * the first server. If writes came faster than rounds, the last server would get no connections.
    */
   #mayWrite(connectionStats: readonly ConnectionStats[], nowMs: number): boolean {
     if (this.#options.countsConnections) return true;
@@ -226,7 +229,7 @@ export class LoadBasedWeights implements PolicyEngine {
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSteady) {
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      const hasIdleConnections = countsClosed && this.#idleConnections.areMany;
+      const hasIdleConnections = countsClosed && this.#idleConnections.hasManyIdle;
       confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdleConnections });
     }
     // Small corrections are ignored as noise only under a scheduler like wlc. Other schedulers need every correction,
@@ -320,15 +323,15 @@ function areKeptOpen(connectionStats: readonly ConnectionStats[], ageMs: number)
 }
 
 /**
- * The user has edited a configured weight. That takes effect at once, without confirmation by response times and
- * without small steps.
+ * Makes a configured weight that the user has edited take effect at once, without confirmation by response times and
+ * without small steps. `claimedShare` is the share that a server would have without that confirmation.
  */
 function applyEditedWeights({ members, shares }: Pool): void {
   for (const member of members) {
     member.currentShare = member.claimedShare = undefined;
     if (shares.base === 'Policy') continue;
     member.fallbackShare = undefined;
-    // Without limits, the CPU use was divided by the old weights.
+    // Without CPU limits, the capacities were learnt from CPU use divided by the old weights, so they are void.
     if (shares.capacities === undefined) member.learner.reset();
   }
 }
@@ -418,7 +421,7 @@ const backoffRecovery = 1.03;
 /** `backoffFactor` doubles in 35 s if metrics also show the capacity. */
 const trustedRecovery = 1.1;
 
-/** Whether its metrics show its spare capacity. CPU use in cores does not, unless a limit is declared. */
+/** Whether a server's metrics show its spare capacity. CPU use in cores does not, unless a limit is declared. */
 function hasTrustedCapacity({ trace, lastUtilisation }: PoolMember): boolean {
   return trace.isFresh && trace.estimate !== undefined && lastUtilisation !== undefined;
 }

@@ -26,7 +26,7 @@ export function computeBacklogFactor(stats: ConnectionStats, typicalMs: number):
   const backlogSeconds = active / completionsPerSecond - (2 * typicalMs) / 1000;
   // If requests themselves take seconds, the limit is a number of requests and not a time.
   const withinSeconds = Math.max(minCatchUpSeconds, (5 * typicalMs) / 1000);
-  const factorByBacklogTime = Math.max(minFactorBySeconds, 1 - backlogSeconds / withinSeconds);
+  const factorByBacklogTime = Math.max(minFactorByBacklogTime, 1 - backlogSeconds / withinSeconds);
   const factorByConnectionTime = Math.max(
     minFactorByConnectionTime,
     Math.sqrt((backlogRatio * typicalMs) / connectionTimeMs),
@@ -39,7 +39,7 @@ export function computeBacklogFactor(stats: ConnectionStats, typicalMs: number):
  * in the next step.
  */
 const minCatchUpSeconds = 5;
-const minFactorBySeconds = 0.1;
+const minFactorByBacklogTime = 0.1;
 const fewConnections = 4;
 /**
  * Only beyond this multiple of the typical time is there a backlog. In a busy pool, connections stay twice as long at

@@ -210,9 +210,14 @@ const tolerance = 1.15;
 const noiseBand = 0.2;
 const median = 0.5;
 const lowerQuartile = 0.25;
+/** With up to this many requests in flight on the faster servers, `wrrDamping` does not slow the shares down. */
 const fewActive = 2;
 /** A server above this share is compared with the faster quarter, if the scheduler counts connections. */
 const largeShare = 1.1;
+/**
+ * In a new pool whose scheduler counts connections, shares adapt faster by this extra gain, which decays with the time
+ * constant `startupMs`.
+ */
 const initialStartupGain = 3;
 const startupMs = 40_000;
 const distrustGain = 0.2;
@@ -241,6 +246,7 @@ const minFallFactor = 0.8;
 const minFallIfCounted = 0.93;
 /** Without a floor, a server that was slow for an hour would need hours to recover. */
 const minConfirmed = 0.1;
+/** `normalize` gives the full share to the servers from this quantile of `confirmedFraction` upwards. */
 const referenceQuantile = 0.6;
 /**
  * The cap for a server that responds so fast that it is probably failing. `sed` sends nearly everything to an idle

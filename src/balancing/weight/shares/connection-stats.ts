@@ -49,6 +49,7 @@ export function certaintyOf({ completionsPerSecond }: ConnectionStats): number {
   return completions / (completions + completionsForHalfCertainty);
 }
 
+/** Computes the statistics of a server over the shortest recent span that has enough completed connections. */
 export function measureConnections({ connections }: PoolMember, nowMs: number): ConnectionStats {
   const { sinceMs, untilMs } = connections.knownSpan(nowMs, 'VirtualService');
   const active = connections.activeNow(nowMs);

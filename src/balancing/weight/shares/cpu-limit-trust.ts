@@ -83,12 +83,20 @@ function isLargeAt(start: readonly number[], index: number): boolean {
   return (start[index] ?? 1) > 1;
 }
 
+/** The trust stays unchanged if the log ratio of the largest and the smallest start share is below this. */
 const minSpread = 0.1;
 /** If large servers take twice as long, the largest loses a tenth against the smallest in each step. */
 const gain = 0.15;
-/** Long-lived connections send their requests later, so their health checks count more, as an early signal. */
+/**
+ * How much the response times of health checks count if connections are long. Such connections send their requests
+ * later, so the checks are an early signal.
+ */
 const probeGain = 2;
+/** How much the result of `measureLostShare` counts beside the slowness. */
 const lostShareGain = 0.5;
+/**
+ * `maxFall` and `maxRise` limit the log ratio by which one step lowers or raises the trust, before `gain` is applied.
+ */
 const maxFall = 3;
 const maxRise = 1;
 /** Unless response times speak against them, CPU limits count fully again within half an hour. */

@@ -51,13 +51,20 @@ export class FastFailureDetector {
   }
 }
 
+/** A server counts as failing if it responds this many times faster than the baseline. */
 const failFastRatio = 5;
-/** A server that takes twice as long as the faster quarter is not overloaded. */
+/**
+ * A failing server is given this multiple of the baseline as its connection time, which is that of a server that is not
+ * overloaded.
+ */
 const healthyRatio = 2;
+/** A server is evaluated only if it would have more connections open than this, on average, at the baseline's time. */
 const minExpectedOpen = 3;
 /** Differences below this are network noise. */
 const networkMs = 1;
+/** A server with a lower mean of open connections has no queue. */
 const maxActive = 0.5;
+/** The baseline is the plain mean of this many first samples, and then a moving average with `gain`. */
 const firstSamples = 6;
 /** The baseline adapts within four minutes. */
 const gain = 0.02;

@@ -18,7 +18,8 @@ export function divideGroupShares(
   meanWeight: number,
 ): ReadonlyMap<PoolMember, number> {
   const allMembers = groups.flat();
-  // The smallest share becomes a whole number, because rounding would change it most.
+  // The server with the smallest configured weight is scaled to a whole number, because rounding would change its share
+  // most.
   const smallest = Math.min(...allMembers.map(configuredOf));
   const scale =
     wholeWeight((meanWeight * allMembers.length * smallest) / sum(allMembers.map(configuredOf))) / smallest;

@@ -16,9 +16,9 @@ export class IdleConnections {
    */
   readonly #pool = { open: 0, running: 0, arrivals: 0 };
   /** Whether many connections last for seconds, so that they are the load and not idle ones beside it. */
-  #areLong = true;
+  #areConnectionsLong = true;
   /** Whether far more connections are open than requests explain. */
-  areMany = false;
+  hasManyIdle = false;
 
   /**
    * Returns the statistics without idle connections.
@@ -45,13 +45,13 @@ export class IdleConnections {
     const isBrief = pool.open < shortSeconds * pool.arrivals;
     const maxLongFraction = isBrief
       ? longFraction.ofBrief
-      : longFraction[this.#areLong ? 'toLeave' : 'toEnter'];
-    this.#areLong =
+      : longFraction[this.#areConnectionsLong ? 'toLeave' : 'toEnter'];
+    this.#areConnectionsLong =
       pool.running >= maxLongFraction * pool.arrivals || pool.open > longSeconds * pool.arrivals;
-    this.areMany = pool.open > Math.max(0.5, (varianceError - 1) * pool.running);
+    this.hasManyIdle = pool.open > Math.max(0.5, (varianceError - 1) * pool.running);
     // Where most connections last for seconds, they are the load.
-    if (this.#areLong)
-      return isBrief && !(countsConnections && this.areMany)
+    if (this.#areConnectionsLong)
+      return isBrief && !(countsConnections && this.hasManyIdle)
         ? connectionStats
         : limitByProbes(connectionStats, slowness);
     // A scheduler that counts connections can hold one count so steady that its server would seem to fail fast.
@@ -59,7 +59,7 @@ export class IdleConnections {
     const withoutIdleStats = connectionStats.map((stats, index) =>
       withoutIdle(stats, recentCounts[index] ?? [], minRunning),
     );
-    if (this.areMany)
+    if (this.hasManyIdle)
       return restoreBacklogs(limitByProbes(withoutIdleStats, slowness), connectionStats, slowness);
     const fastMs = quantile(
       connectionStats.map(({ connectionTimeMs }) => connectionTimeMs),
@@ -75,6 +75,7 @@ export class IdleConnections {
   }
 }
 
+/** The weight of the newest value in the moving averages of `#pool`. */
 const gain = 0.2;
 /** A variance of few readings may be off by this factor. */
 const varianceError = 3;
@@ -85,13 +86,16 @@ const varianceError = 3;
 const longFraction = { toEnter: 0.25, toLeave: 0.15, ofBrief: 0.5 };
 /** Limits for the mean duration of a connection. */
 const [shortSeconds, longSeconds] = [5, 120];
+/** If the count of a server often falls back to the same number, up to this one, those connections count as idle. */
 const fewIdle = 3;
 /**
  * A count is steady if its median is this many times its variance. That is above `varianceError`, because the scheduler
  * also steadies the count of a single server.
  */
 const steadyRatio = 5;
+/** Is added to both times when health checks are compared, so that differences below a millisecond matter little. */
 const networkMs = 1;
+/** A health check that takes this multiple of the reference time shows a backlog. */
 const clearlySlow = 2;
 
 /** For each server, its health check time as a multiple of a reference time, at least 1; undefined without a check. */

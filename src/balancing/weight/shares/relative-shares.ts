@@ -5,10 +5,11 @@ import { toShares } from '../member/start-shares.ts';
 /**
  * Sets `trace.relative`: the capacity of each server relative to the mean of the pool. The trace holds the numbers
  * behind a server's weight. A server without an estimate keeps its start share, which is its relative weight before any
- * load is known. One with stale metrics returns to that share as `trace.fade` goes from 0 to 1.
+ * load is known. One with stale metrics returns to that share as `trace.fade` goes from 0 to 1. The result is reduced
+ * by the fraction of the server's requests or health checks that fail.
  *
  * @param usableFractions the fraction of each server's CPU limit that counts
- * @param ignoredLogRatio a difference from the start share below this hardly counts
+ * @param ignoredLogRatio an estimate hardly counts if the logarithm of its ratio to the start share is below this
  */
 export function setRelativeCapacities(
   { members, shares }: Pool,
@@ -46,7 +47,7 @@ export function setRelativeCapacities(
     // A geometric mean of the estimate and the start share, weighted by the trust in the estimate.
     const trustedShare = estimatedShare ** trace.trust * trace.start ** (1 - trace.trust);
     const reportedFailing = trace.isFresh ? Math.min(1, lastSample?.failing ?? 0) : 0;
-    trace.failing = Math.max(reportedFailing, checkTimes.failing(nowMs));
+    trace.failing = Math.max(reportedFailing, checkTimes.failureRate(nowMs));
     trace.relative = trustedShare ** (1 - trace.fade) * trace.start ** trace.fade * (1 - trace.failing);
   }
 }

@@ -16,16 +16,17 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
   const openSeconds = measureOpenTime(members);
   // The size of a server is its CPU limit, or without limits its relative weight before any load is known.
   const sizes = shares.capacities ?? shares.start;
-  const speeds = members.map(
+  const estimatesPerCore = members.map(
     ({ learner: { estimate } }, index) => estimate && estimate / (sizes[index] ?? 1),
   );
   const poolContext = {
     hasTrueCapacities: shares.capacities !== undefined,
     unit,
     openSeconds,
-    speed: quantile(speeds, 0.5),
+    typicalEstimatePerCore: quantile(estimatesPerCore, 0.5),
   };
   for (const [index, member] of members.entries()) {
+    // The scope `Pod` has all connections that use the pod's CPU, also those of other virtual services.
     const { untilMs } = member.connections.knownSpan(nowMs, 'Pod');
     member.metricIntake.take(nowMs, Math.max(untilMs, nowMs - maxWaitMs), (sample, fault) => {
       const rejection = fault ?? learnFrom(member, sample, { ...poolContext, cores: sizes[index] });
@@ -46,13 +47,13 @@ interface SampleContext {
   readonly unit: WorkUnit;
   readonly openSeconds: number;
   /** The capacity estimate of a typical server for one core, or 0 if there is none. */
-  readonly speed: number;
+  readonly typicalEstimatePerCore: number;
 }
 
 function learnFrom(
   member: PoolMember,
   sample: MetricSample,
-  { cores, hasTrueCapacities, unit, openSeconds, speed }: SampleContext,
+  { cores, hasTrueCapacities, unit, openSeconds, typicalEstimatePerCore }: SampleContext,
 ): MetricRejection | undefined {
   const { windowMs, timestampMs, cpuCores } = sample;
   const fromMs = timestampMs - windowMs;
@@ -68,7 +69,7 @@ function learnFrom(
   if (flow === undefined) return 'NotWatched';
   member.lastUtilisation = isTrueFraction ? utilisation : undefined;
   const seconds = windowMs / 1000;
-  const typicalWork = speed * (cores ?? 1) * utilisation * seconds;
+  const typicalWork = typicalEstimatePerCore * (cores ?? 1) * utilisation * seconds;
   const work = unit === 'Completions' ? flow.completions : longConnectionWork(flow, openSeconds, typicalWork);
   member.learner.learn(work, utilisation, { seconds, isTrueFraction });
   return undefined;
@@ -107,7 +108,15 @@ function measureOpenTime(members: readonly PoolMember[]): number {
 
 /** The kernel updates totals every 2 s and directors read them every second, so they are complete after this time. */
 const maxWaitMs = 5000;
+/**
+ * The start-up time of a new server. A sample is rejected if more than half of its window lies before the end of this
+ * time.
+ */
 const firstSecondsMs = 10_000;
+/**
+ * If a window is expected to have this many new connections, the measure by arrivals counts half. Fewer are mostly
+ * noise.
+ */
 const fewArrivals = 2;
 /**
  * If a pod uses more than this multiple of its CPU limit, the limit was changed or the sample is wrong. A CPU request

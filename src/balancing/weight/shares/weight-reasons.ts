@@ -33,13 +33,13 @@ interface OutcomeFacts extends Freshness {
   readonly isHarmful: boolean;
   /** Whether the policy uses metrics at all. */
   readonly hasMetrics: boolean;
-  /** Whether the policy ignores CPU usage, because no limit says how much is full. */
+  /** Whether the policy ignores CPU usage, because there is no CPU limit to compare it with. */
   readonly lacksLimits?: boolean;
 }
 
 /**
- * Sets the reason for the weight of each server in its trace, and returns the reason and message for the whole pool.
- * `isPanic` means that most servers lack fresh metrics.
+ * Sets the reason for the weight of each server in its `trace`, which holds the factors from which the weight was
+ * computed. Returns the reason and message for the whole pool. `isPanic` means that most servers lack fresh metrics.
  */
 export function explainOutcome(members: readonly PoolMember[], facts: OutcomeFacts): PolicyOutcome {
   for (const member of members) member.trace.reason = reasonOf(member, facts);
@@ -78,7 +78,8 @@ function reasonOf(
   if (isUnverifiable) return 'NoResponseTimes';
   if (isIdle) return 'LittleLoad';
   if (!hasMetrics) return 'InFlight';
-  // Without an estimate, only the two factors for a backlog can have changed the weight.
+  // `estimate` is the capacity that the server's metrics suggest. Without it, only `backoff` and `drain`, the two
+  // factors that lower the weight for a backlog, can have changed the weight.
   if (trace.estimate === undefined) return trace.backoff < 1 || trace.drain < 1 ? 'InFlight' : 'StartWeight';
   if (trace.isFresh) return 'FromLoad';
   return isPanic ? 'FewFreshMetrics' : 'StaleMetrics';

@@ -3,7 +3,9 @@ import type { PoolMember } from '../member/member.ts';
 
 /**
  * Limits a share to growing by half or shrinking to half in one step: samples are old, and only the next step sees the
- * effect of this one. A backlog is known at once, so a server with one may lose more.
+ * effect of this one. A backlog of connections is known at once, so a server with one may shrink to a quarter.
+ * @param steps the time since the last computation, in units of its usual period
+ * @param isSaturated whether the server has such a backlog
  */
 export function limitStep(
   currentShare: number | undefined,

@@ -30,7 +30,8 @@ const malformed: DnsReading = { kind: 'failed', reason: 'AnswerMalformed' };
 export function decodeDnsResponse(bytes: Uint8Array, { name, type }: DnsQuery, id: number): DnsReading {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (buffer.length < headerBytes) return malformed;
-  // This check precedes decoding, because a malformed forged response must not fail the probe.
+  // This check precedes decoding, because a malformed forged response must not fail the probe. In a response, the QR
+  // bit makes the third byte negative.
   if (buffer.readUInt16BE(0) !== id || buffer.readInt8(2) >= 0) return { kind: 'foreign' };
   if (buffer.length > maxResponseBytes) return { kind: 'failed', reason: 'AnswerTooLarge' };
   const message = tryDecode(buffer);

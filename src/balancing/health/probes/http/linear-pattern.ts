@@ -93,6 +93,7 @@ function toStrictSyntax(pattern: string): string {
   });
 }
 
+/** Builds the whole automaton, and returns whether that takes at most `limit` instruction visits. */
 function isSmall(automaton: Automaton, limit: number): boolean {
   const characters = [0, ...automaton.classBounds, endOfText];
   const states = new Set([begin(automaton)]);

@@ -49,7 +49,9 @@ interface Step {
   readonly other: number;
 }
 
-/** Omits the capture instructions, because submatches are never needed. */
+/**
+ * Converts re2js's program into numbered steps. It omits the capture instructions, because submatches are never needed.
+ */
 export function linkProgram({ start, inst }: CompiledPattern): PatternProgram {
   const numbers = new Map<Instruction, number>();
   const numberOf = (at: number): number => {

@@ -162,7 +162,10 @@ function readResponse(
   socket.once('end', () => evaluate(hasHead ? reader.end() : { kind: 'failed', reason: 'ClosedEarly' }));
 }
 
-/** Searches the body of one response, and finishes the probe with the result. */
+/**
+ * Searches the body of one response, and finishes the probe with the result. A pattern search that needs more than one
+ * time slice continues from the `SearchQueue`, so that it delays no other probe.
+ */
 class BodySearch {
   readonly #search: StreamSearch;
   readonly #connection: ProbeConnection;

@@ -30,7 +30,7 @@ export class EchoSockets {
   readonly #libc: () => Libc;
   readonly #timers: Timers;
   readonly #fds = new Map<IpFamily, number>();
-  /** Callbacks by target, id and sequence. */
+  /** The callbacks of the pings that await a reply, by target, id and sequence. */
   readonly #waiting = new Map<string, () => void>();
   readonly #buffer = new Uint8Array(receiveBytes);
   #cancelPoll: (() => void) | undefined;
@@ -103,6 +103,7 @@ export class EchoSockets {
   }
 }
 
+/** Builds an ICMP filter of `words` 32-bit words that blocks every ICMP type except this one. */
 function filterAllBut(type: number, words: number): Uint8Array {
   const filter = new Uint8Array(words * 4).fill(0xff);
   const view = new DataView(filter.buffer);

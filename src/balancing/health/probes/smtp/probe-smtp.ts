@@ -67,7 +67,7 @@ interface Step {
 
 function runSteps(socket: Duplex, steps: readonly Step[], finish: (outcome: ProbeOutcome) => void): void {
   const reader = new SmtpReplyReader();
-  let at = 0;
+  let stepIndex = 0;
   let total = 0;
   socket.on('data', (bytes: Buffer) => {
     total += bytes.length;
@@ -75,7 +75,7 @@ function runSteps(socket: Duplex, steps: readonly Step[], finish: (outcome: Prob
     const reply = reader.push(bytes);
     if (reply.kind === 'malformed') return finish(failed('AnswerMalformed'));
     if (reply.kind === 'reading') return;
-    const step = steps[at++];
+    const step = steps[stepIndex++];
     if (step === undefined) return finish(failedWithStatus(`${reply.code}, expected no further reply`));
     if (reply.code !== step.code) return finish(failedWithStatus(`${reply.code}, expected ${step.code}`));
     step.proceed(reply);

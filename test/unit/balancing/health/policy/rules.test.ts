@@ -8,7 +8,7 @@ import {
   isPanicking,
   isQuorumMet,
   newFlapHistory,
-  rampWeight,
+  slowStartWeight,
 } from '#health/pure';
 import { nextCheckState } from '../../../../../src/balancing/health/policy/check-state.ts';
 
@@ -80,7 +80,7 @@ it('panic begins below the threshold, and never without servers', () =>
 
 it('slow start has ten equal steps of at least a second, and leaves weight 0 alone', () => {
   const weightAt = (seconds: number, nowMs: number, weight = 110) =>
-    rampWeight(weight, 0, 1000 * seconds, nowMs);
+    slowStartWeight(weight, 0, 1000 * seconds, nowMs);
   assert.deepEqual(
     [0, 29_999, 30_000, 299_999, 300_000].map((nowMs) => weightAt(300, nowMs).weight),
     [10, 10, 20, 100, 110],

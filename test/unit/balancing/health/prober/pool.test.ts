@@ -12,7 +12,7 @@ import {
   isQuorumMet,
   type QuorumPolicy,
 } from '../../../../../src/balancing/health/policy/quorum.ts';
-import { rampWeight } from '../../../../../src/balancing/health/policy/slow-start.ts';
+import { slowStartWeight } from '../../../../../src/balancing/health/policy/slow-start.ts';
 
 describe('flap damping', () => {
   /** Follows a server that turns at the given seconds, looking once a second. */
@@ -247,7 +247,7 @@ describe('quorum', () => {
 describe('slow start', () => {
   it('goes up in steps from a tenth to the whole', () => {
     const weights = [0, 9_999, 10_000, 50_000, 99_999, 100_000].map(
-      (nowMs) => rampWeight(110, 0, 100_000, nowMs).weight,
+      (nowMs) => slowStartWeight(110, 0, 100_000, nowMs).weight,
     );
     assert.deepEqual(weights, [10, 10, 20, 60, 100, 110]);
   });
@@ -259,21 +259,21 @@ describe('slow start', () => {
         fc.integer({ min: 1, max: 600_000 }),
         fc.nat(700_000),
         (full, duration, now) => {
-          const here = rampWeight(full, 0, duration, now);
+          const here = slowStartWeight(full, 0, duration, now);
           assert.ok(here.weight >= 1 && here.weight <= full);
           assert.equal(here.nextStepAtMs === undefined, now >= duration);
           if (here.nextStepAtMs === undefined) return;
           assert.ok(here.nextStepAtMs > now);
-          assert.ok(rampWeight(full, 0, duration, here.nextStepAtMs).weight >= here.weight);
+          assert.ok(slowStartWeight(full, 0, duration, here.nextStepAtMs).weight >= here.weight);
         },
       ),
     );
-    assert.equal(rampWeight(0, 0, 1000, 0).weight, 0);
+    assert.equal(slowStartWeight(0, 0, 1000, 0).weight, 0);
   });
 
   it('costs at most ten writes', () => {
     const seen = new Set(
-      Array.from({ length: 600 }, (_, s) => rampWeight(1000, 0, 600_000, s * 1000).weight),
+      Array.from({ length: 600 }, (_, s) => slowStartWeight(1000, 0, 600_000, s * 1000).weight),
     );
     assert.ok(seen.size <= 10, `${seen.size}`);
   });
