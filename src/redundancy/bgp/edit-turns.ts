@@ -24,6 +24,7 @@ export class EditTurns {
   readonly #clock: Clock;
   /** Each list of a report has the BIRD protocol names of the sessions in that state. */
   readonly #exchange: ReportExchange<'up' | 'down' | 'waiting' | 'editing'>;
+  /** The sessions whose edit waits for this director's turn, with the monotonic time since which each waits. */
   #waitingSinceMs: ReadonlyMap<string, number> = new Map();
   /** The sessions in this director's turn, with the time at which each was last edited or down. */
   readonly #editing = new Map<string, number>();

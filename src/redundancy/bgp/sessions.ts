@@ -49,13 +49,18 @@ export interface BgpSession {
   readonly needsMultihop?: true;
   /** Why this session is left out of BIRD's configuration. */
   readonly blocker: string | undefined;
-  /** Set while an edit has to wait. BIRD then keeps these running settings instead of the fields above. */
+  /**
+   * Set while an edit has to wait, or the password cannot be read. BIRD then keeps these running settings instead of
+   * the fields above.
+   */
   readonly kept?: RunningSession | undefined;
 }
 
 /** A session in BIRD's configuration. */
 export interface RunningSession {
+  /** The text of the session's settings in BIRD's configuration. */
   readonly settings: string;
+  /** The text of its `channel`, the block that says which routes BIRD exports. */
   readonly channel: string;
   readonly password: string | undefined;
   readonly address: IpAddress | undefined;
@@ -172,6 +177,10 @@ function computeSession(peer: BgpPeerResource, input: SessionsInput): BgpSession
   };
 }
 
+/**
+ * Chooses the router ID, source address and next hop of a session. `problem` says why this host has no suitable
+ * address.
+ */
 function chooseAddresses(
   spec: BgpPeerSpec,
   protocol: string,

@@ -102,6 +102,10 @@ export class BgpSpeaker {
   #state: BgpState | undefined;
   /** By the reference to the Secret, as JSON. */
   #passwords = new Map<string, PasswordReading>();
+  /**
+   * By BIRD protocol name, the first prefixes that each session announces. They are listed again when its `revision`
+   * changes.
+   */
   #prefixes = new Map<string, { readonly revision: string; readonly list: readonly string[] }>();
   #input: SpeakerInput | undefined;
   #failingSinceMs: number | undefined;
@@ -201,13 +205,14 @@ export class BgpSpeaker {
     this.#publish(isInUse ? { sessions: statuses, problem, warnings, ...poolStates } : undefined);
   }
 
+  /** Whether the session is established, and not at risk from a BFD session that is still coming up. */
   #isSteady({ protocol }: BgpSession): boolean {
     return this.#established?.includes(protocol) === true && !this.#unsteady.includes(protocol);
   }
 
   /**
    * Only one director at a time edits an established session (`EditTurns`). Until this director's turn, the session
-   * keeps its running settings, even if the new ones cannot be used (`blocker`).
+   * keeps its running settings (`kept`), even if the new ones cannot be used (`blocker`).
    */
   #deferEdits(
     sessions: readonly BgpSession[],

@@ -33,6 +33,7 @@ export function endFailover(
   if (successor !== 'Director') process.removeStalePidFiles();
   // The routed VIPs become permanent, because their lifetimes will no longer be renewed.
   if (wasInUse) setRoutedVipLifetimes(hostNetwork, undefined);
+  // Removes the local routes that let the host accept the packets of VIPs which no device has.
   hostNetwork.keepLocalRoutes([]);
   new ConnectionSync(syncDaemons, stateDirectory).end();
   return leftToOtherProgram;

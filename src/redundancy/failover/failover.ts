@@ -113,18 +113,23 @@ export class Failover {
    * Sends the other directors what the kernel's connection sync leaves out, such as idle connections and SNAT state.
    */
   readonly peerSync: PeerSync;
+  /** Tells for how long after a takeover the old master may still send connections. */
   readonly #takeover = new TakeoverWindow();
   readonly #options: FailoverOptions;
   readonly #router: VrrpRouter;
   readonly #election: Election;
   readonly #routed: RoutedElection;
+  /** Renews the lifetimes of the master's addresses, and restores those that another program removes. */
   readonly #lifetimes: AddressLifetimes;
+  /** Keeps the conntrack entries of the other directors' VRRP adverts from being evicted. */
   readonly #adverts: AdvertConntrackEntries;
   readonly #sync: ConnectionSync;
+  /** Deletes the conntrack entries of connections that this director relays to another. */
   readonly #relayEntries: RelayConntrackCleaner;
   /** Finds out right after a takeover whether the last master is dead. */
   readonly #rollCall: RollCall;
   readonly #syncComparison: SyncComparison;
+  /** Lets only directors reach the kernel's sync daemon. */
   readonly #syncFilter: SyncFilter;
   /** Whether the last attempt to configure keepalived failed, so that it may lack VIPs. */
   #isConfigurationStale = false;
@@ -305,6 +310,7 @@ export class Failover {
   createReplyFilter(): (reset: Tuple | undefined) => boolean {
     const [isAwaitingSync, { packetRules }] = [this.#awaitsConnections, this];
     return (reset) => {
+      // `hasPorts` says whether any port is relayed.
       if (reset === undefined || !packetRules.hasPorts) return !isAwaitingSync;
       if (isAwaitingSync && !packetRules.hasLostConnections(reset.source, reset.sourcePort)) return false;
       this.#relayEntries.forget(reset);
@@ -325,7 +331,8 @@ export class Failover {
 
   /**
    * Call it after real servers were deleted. The old master still synchronizes the connections that are relayed to it,
-   * which can bring back entries of a deleted server, so the inherited connections are listed again.
+   * which can bring back entries of a deleted server. So the connections that this director has inherited by a takeover
+   * are listed again.
    */
   noteDeletedServers(): void {
     if (this.isMaster && this.#relayEntries.areInUse) this.peerSync.relistInherited();
@@ -518,7 +525,8 @@ export class Failover {
     if (countConnections === undefined || !this.synchronizesConnections) return undefined;
     const count: CountConnections = (lists) => {
       // VIPs with relayed ports are not counted, because the master does not send a new backup the idle connections
-      // that it could only relay. `sourceVips` do count, because their SNAT state is synchronized.
+      // that it could only relay. VIPs that are themselves the source address of SNAT (`sourceVips`) do count, because
+      // their SNAT state is synchronized.
       const { rules } = this.packetRules;
       const relayed = new Set(rules && relayedPorts(rules).map(({ vip }) => vip));
       for (const vip of rules?.sourceVips ?? []) relayed.delete(vip);

@@ -1,4 +1,11 @@
-/** The first two bytes of each message between directors. Releases share them, so none can change. */
+/**
+ * The first two bytes of each message between directors. Directors of different releases exchange these messages, so no
+ * tag can change.
+ *
+ * `envelope` wraps and authenticates another message, and a `challenge` with its `response` proves that a sender's
+ * session is no replay. `manifests` and `settings` carry digests, by which directors notice that theirs differ.
+ * `rollCall` belongs to the search for dead directors right after a takeover.
+ */
 export const messageTags = {
   envelope: 'LA',
   challenge: 'LQ',

@@ -13,6 +13,9 @@ export interface PeersOptions {
   readonly directors: readonly IpAddress[] | undefined;
   /** Called every `beatMs`, so that a new key needs no restart. */
   readonly readKeys: () => KeyReading;
+  /**
+   * Whether datagrams of directors that are known to send with TTL 255 are dropped if they arrive with less (RFC 5082).
+   */
   readonly checksTtl: boolean;
   readonly stateDirectory: string;
   readonly timers: Timers;
@@ -31,7 +34,8 @@ type Listener = (bytes: Buffer, from: IpAddress, previous: Buffer | undefined) =
 
 /**
  * Sends messages to the other directors and receives theirs. Listeners get only the messages that `PeerTrust` accepts
- * as a director's. A timer, the beat, repeats the challenges and checks every `beatMs`.
+ * as a director's. To authenticate the others, `PeerTrust` sends them challenges. A timer, the beat, repeats these and
+ * the checks for problems every `beatMs`.
  */
 export class Peers {
   readonly #options: PeersOptions;
@@ -176,7 +180,12 @@ export class Peers {
     this.#others = [...new Set([...candidates, ...outsiders, ...(group?.others ?? [])])].filter(
       (other) => other !== ip,
     );
-    this.#trust.follow({ ownIp: ip, others: this.#others, outsiders, syncSources: group?.syncSources ?? [] });
+    this.#trust.setMembers({
+      ownIp: ip,
+      others: this.#others,
+      outsiders,
+      syncSources: group?.syncSources ?? [],
+    });
     if (ownAddress !== undefined)
       this.#unicast ??= new UnicastSocket(ownAddress, this.#fullTtlSenders, (bytes, from) =>
         this.#receive(bytes, from, false),

@@ -4,8 +4,8 @@ import { orUndefined, tryParseIpAddress, type IpAddress } from '#base';
 import { saveFile } from '#runtime';
 
 /**
- * The folder in the state directory with an empty file for each director that has proven the key. In a cluster, it also
- * holds the key.
+ * The folder in the state directory with an empty file for each director that has proven that it has the shared key. In
+ * a cluster, it also holds a copy of the key.
  */
 export const peersFolder = 'peers';
 

@@ -7,7 +7,7 @@ import type { Peers } from './peers.ts';
 /** Named lists of strings. A reader ignores the names that it does not know, so later releases can add some. */
 export type Report<Name extends string> = Readonly<Partial<Record<Name, readonly string[]>>>;
 
-const format = '\u0001';
+const formatVersion = '\u0001';
 /** Enough for the addresses of 10,000 services. */
 const maxReportBytes = 512 * 1024;
 
@@ -35,7 +35,7 @@ export class ReportExchange<Name extends string> {
     if (unchangedReport !== undefined && atMs - unchangedReport.atMs < 0.75 * beatMs) return;
     const bytes =
       unchangedReport?.bytes ??
-      Buffer.concat([Buffer.from(messageTags[this.#kind] + format), deflateRawSync(text)]);
+      Buffer.concat([Buffer.from(messageTags[this.#kind] + formatVersion), deflateRawSync(text)]);
     this.#sent = { text, bytes, atMs };
     this.#peers.send(bytes);
   }
@@ -55,7 +55,7 @@ export class ReportExchange<Name extends string> {
 const isStringList = (list: unknown) => Array.isArray(list) && list.every((word) => typeof word === 'string');
 
 function decode<Name extends string>(bytes: Buffer): Report<Name> | undefined {
-  if (bytes.toString('latin1', 2, 3) !== format) return undefined;
+  if (bytes.toString('latin1', 2, 3) !== formatVersion) return undefined;
   try {
     const text = inflateRawSync(bytes.subarray(3), { maxOutputLength: maxReportBytes }).toString();
     const report: unknown = JSON.parse(text);

@@ -37,6 +37,9 @@ export class PeerTrust {
   readonly #provenPeers: Pick<ProvenPeers, 'add' | 'has' | 'keepOnly'>;
   readonly #logger: Logger;
   readonly #send: (bytes: Buffer, to: IpAddress) => void;
+  /**
+   * A random ID of this process. With `#counter`, which numbers our envelopes, it lets the others reject replayed ones.
+   */
   readonly #session = randomBytes(sessionBytes).toString('hex');
   #counter = 0;
   #keys: readonly string[] = [];
@@ -67,7 +70,7 @@ export class PeerTrust {
     if (keys.length === 0) this.#provenPeers.keepOnly([]);
   }
 
-  follow(members: Members): void {
+  setMembers(members: Members): void {
     const knownPeers = this.#peers;
     this.#members = members;
     this.#peers = members.others.map((ip) => knownPeers.find((peer) => peer.ip === ip) ?? new Peer(ip));
@@ -123,8 +126,9 @@ export class PeerTrust {
   }
 
   /**
-   * Returns the addresses from which directors send to the sync group, or undefined if one is unknown. The kernel sends
-   * from the first address of the interface, which need not be the director's.
+   * Returns the addresses from which directors send to the sync group, or undefined if one is unknown. That is so for a
+   * release before 0.3.0 (`isLegacy`), which does not respond to challenges. The kernel sends from the first address of
+   * the interface, which need not be the director's.
    */
   listSyncSources(ips: readonly IpAddress[]): readonly IpAddress[] | undefined {
     const lists = ips.map((ip) => {

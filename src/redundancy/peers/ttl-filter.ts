@@ -18,7 +18,7 @@ type Instruction = readonly [code: number, ifTrue: number, ifFalse: number, oper
 export function compileTtlFilter(family: IpFamily, senders: readonly IpAddress[]): Buffer {
   const { ttl, source } = offsets[family];
   const accept: Instruction = [op.return, 0, 0, -1];
-  const drop = (ip: IpAddress): readonly Instruction[] => {
+  const dropIfFrom = (ip: IpAddress): readonly Instruction[] => {
     const bytes = Buffer.from(ipToBytes(ip));
     const words = bytes.length / 4;
     const compare = (index: number): readonly Instruction[] => [
@@ -31,7 +31,7 @@ export function compileTtlFilter(family: IpFamily, senders: readonly IpAddress[]
     [op.loadByte, 0, 0, ipHeader + ttl],
     [op.jumpIfEqual, 0, 1, fullTtl],
     accept,
-    ...senders.flatMap(drop),
+    ...senders.flatMap(dropIfFrom),
     accept,
   ];
   const bytes = Buffer.alloc(8 * program.length);

@@ -21,7 +21,10 @@ import {
 } from '#netlink';
 import { compileTtlFilter, fullTtl } from './ttl-filter.ts';
 
-/** The host's firewall is open for this port. Connection sync uses it on a multicast address. */
+/**
+ * The UDP port for messages between directors. The host's firewall is open for it, together with the next port, on
+ * which the kernel's connection sync uses a multicast address.
+ */
 const port = syncGroup.directorPort;
 const socketType = SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC;
 /** The level and name of IP_TTL and IPV6_UNICAST_HOPS. */
@@ -58,7 +61,7 @@ export class UnicastSocket {
   #filteredSenders: readonly IpAddress[] = [];
   #filterError: string | undefined;
 
-  /** @param fullTtlSenders see `requireFullTtl` */
+  /** @param fullTtlSenders the directors whose datagrams must arrive with a TTL of 255; see `requireFullTtl` */
   constructor(
     ownAddress: OwnAddress,
     fullTtlSenders: readonly IpAddress[],
@@ -93,7 +96,10 @@ export class UnicastSocket {
     return this.#closeReason !== undefined;
   }
 
-  /** The error that has closed the socket, or else that of the last datagram to one of these directors. */
+  /**
+   * Returns the error that has closed the socket, or else that of the TTL filter, or else that of the last datagram to
+   * one of these directors.
+   */
   findError(directors: readonly IpAddress[]): string | undefined {
     return (
       this.#closeReason ?? this.#filterError ?? directors.flatMap((ip) => this.#sendErrors.get(ip) ?? [])[0]

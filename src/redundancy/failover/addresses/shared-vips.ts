@@ -56,7 +56,8 @@ export class SharedVips implements VipBinder {
     this.#routed = routed;
     this.#router = router;
     this.#hostNetwork = hostNetwork;
-    const vips = listAddresses(router.instances).filter(({ ip }) => !router.policy.isGateway(ip));
+    // keepalived also holds `failover.gatewayAddresses`, which move with the VIPs but are no VIPs themselves.
+    const vips = listAddresses(router.instances).filter(({ ip }) => !router.policy.isGatewayAddress(ip));
     for (const vip of vips) this.#vips.set(vip.ip, { binding: toBinding(vip), uplink: vip.device });
     router.handover.resume(vips.map(toBinding));
   }
@@ -84,6 +85,7 @@ export class SharedVips implements VipBinder {
   follow(sharing: SharingInput): SharedVipChange | undefined {
     const { policy: lastPolicy, keepalived, handover } = this.#router;
     const { directors, addressPools, isComplete } = sharing;
+    // Until all objects have been read (`isComplete`), whatever an earlier process has shared stays unchanged.
     if (!isComplete && keepalived.configuration !== undefined) return undefined;
     if (lastPolicy.source?.addressPools === addressPools && lastPolicy.source.directors === directors)
       return undefined;
@@ -136,6 +138,8 @@ export class SharedVips implements VipBinder {
       (device === withdrawnVipDevice &&
         !handover.has(ip) &&
         (protocol === vipAddressProtocol || this.#withdrawn.has(ip)));
+    // These are addresses of `failover.adoptAddresses`, which another program has added and the director may take over
+    // as VIPs.
     const adoptable = findAdoptable(hostAddresses, policy.configuration);
     const isHidden = (address: ObservedAddress): boolean =>
       (adoptable.has(address) && policy.isShared(address.ip)) ||
@@ -151,6 +155,7 @@ export class SharedVips implements VipBinder {
 
   bindVips(bindings: readonly VipBinding[]): VipOutcome[] {
     const { policy } = this.#router;
+    // `announce` is set for a binding on an uplink. A dual VIP has a second binding, for routing, which the host makes.
     const isShared = ({ vip, announce, isDual }: VipBinding): boolean =>
       announce ? this.has(vip) || policy.isShared(vip) : this.has(vip) && isDual !== true;
     const shared = new Set(bindings.filter(isShared));
@@ -218,7 +223,7 @@ export class SharedVips implements VipBinder {
   #listReturning(): readonly VipBinding[] {
     const { policy, handover } = this.#router;
     return handover.bindings.filter(
-      ({ vip }) => !policy.isShared(vip) && !this.has(vip) && !policy.isGateway(vip),
+      ({ vip }) => !policy.isShared(vip) && !this.has(vip) && !policy.isGatewayAddress(vip),
     );
   }
 

@@ -28,7 +28,7 @@ const maxSyncSources = 4;
  * such as idle connections and SNAT state. It is replaced when that interface or the directors change.
  */
 export class PeerSync {
-  /** Gets each connection of the VIPs that this director has taken over. */
+  /** Gets each open connection of the VIPs that this director has taken over from another. */
   onInherited: ((connection: OpenConnection) => void) | undefined;
   readonly #options: PeerSyncOptions;
   readonly #sourceNat: SourceNatSync | undefined;
@@ -68,8 +68,8 @@ export class PeerSync {
   }
 
   /**
-   * Call it when connections may have been missed. It opens a new session, upon which the directors send each other
-   * their connection tables.
+   * Call it when connections may have been missed. It closes the session. The next `reconcile` opens a new one, upon
+   * which the directors send each other their connection tables.
    */
   restart(): void {
     this.close();
@@ -91,6 +91,7 @@ export class PeerSync {
     this.#session?.relistInherited();
   }
 
+  /** Whether the new master of a VIP may still lack the newest connections of this director. */
   get hasUnsentConnections(): boolean {
     return this.#session?.hasUnsentConnections === true;
   }

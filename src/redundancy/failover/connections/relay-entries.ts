@@ -23,8 +23,8 @@ export class RelayConntrackCleaner {
   }
 
   /**
-   * Deletes the entry of a connection that this host resets, if it has the mark of a relayed one (`onward`). Call it
-   * before the reset leaves, because the client may reconnect at once.
+   * Deletes the entry of a connection that this host resets, if it has the mark of a connection that is relayed to
+   * another director (`onward`). Call it before the reset leaves, because the client may reconnect at once.
    */
   forget(reset: Tuple): void {
     this.problem = attempt(() => this.#table.deleteIfMarked(reset, vrrpRelayMarks.onward)) ?? undefined;

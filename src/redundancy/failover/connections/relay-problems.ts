@@ -43,6 +43,7 @@ export function findSysctlProblem(
   defaultDevices: readonly string[],
   hostNetwork: Pick<HostNetwork, 'sysctls'>,
 ): LvsError | undefined {
+  // The kernel uses the maximum of the sysctl for all interfaces and that of one interface.
   const isEffectivelyOne = (...paths: string[]) =>
     Math.max(...[...hostNetwork.sysctls.read(paths).values()].map(Number)) === 1;
   const isOffDefaultRoute =

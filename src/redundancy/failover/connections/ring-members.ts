@@ -74,6 +74,8 @@ export class RingMembers {
   ): ReadonlyMap<IpAddress, string | undefined> {
     const { hostNetwork, clock } = this.#options;
     const nowMs = clock.monotonicMs();
+    // Through the tunnel, members have no entry in the neighbour table. Their hardware address is derived from their IP
+    // address.
     const hasTunnel = this.#transport === transports.tunnel;
     const bindings = candidates.map((vip) => ({ vip, device: ownAddress.device, announce: true }));
     const replies = hostNetwork.listProbeReplies(hasTunnel ? [] : bindings);

@@ -1,7 +1,7 @@
 /**
  * Keeps the sets in which a director records the connections to routed VIPs that it has accepted. Packets of other
- * connections are relayed around the ring of directors. The sets are in nftables if the kernel allows it, and otherwise
- * ipsets.
+ * connections are relayed around the ring, in which each director passes them to the next. The sets are in nftables
+ * (`ringTable`) if the kernel allows it, and otherwise ipsets (`ringSets`).
  */
 import { type Clock, type IpFamily } from '#base';
 import {
@@ -69,6 +69,7 @@ export class RingRecord {
    */
   ensureSets(ring: Ring, families: readonly IpFamily[], inForce: PacketRules | undefined): void {
     // Only missing ipsets are created, because the kernel allocates a whole ipset before it finds that the name exists.
+    // A family has them already if the rules in force have a ring and routed VIPs of that family (the trait `routed`).
     const newFamilies = families.filter(
       (family) => inForce?.ring === undefined || !hasTrait(inForce, 'routed', family),
     );
@@ -105,6 +106,10 @@ export class RingRecord {
     this.#options.hostNetwork.ringTable.remove();
   }
 
+  /**
+   * Creates or repairs the nftables table of each family. `keep` returns true if the table is new, and so lacks
+   * connections.
+   */
   #keepTables(ring: Ring, families: readonly IpFamily[]): void {
     if (ring.record === 'Ipsets') return;
     for (const family of families)

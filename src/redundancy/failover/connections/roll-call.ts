@@ -14,6 +14,10 @@ const maxProbes = 3;
 export class RollCall {
   readonly #hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
   readonly #peers: Pick<Peers, 'listen' | 'send'> | undefined;
+  /**
+   * The number of VRRP instances of which this director was the master at the last step. It starts at Infinity, so that
+   * the first step is no takeover.
+   */
   #instancesHeld = Infinity;
   /** The roll call under way. `isOwn` is false if another director has asked for it. */
   #call: { readonly isOwn: boolean; probesSent: number } | undefined;

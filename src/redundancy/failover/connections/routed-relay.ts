@@ -186,6 +186,10 @@ export class RoutedRelay implements PacketRulesAccess {
     if (nowMs >= this.#joinedAtMs) this.#ring = { ...this.#ring, isJoining: false };
   }
 
+  /**
+   * Updates this director's place in the ring.
+   * @returns the problem to report, if any
+   */
   #join(
     rules: PacketRules,
     vrrpInterface: VrrpInterface,
@@ -199,8 +203,8 @@ export class RoutedRelay implements PacketRulesAccess {
         ipFamily(ip) === ipFamily(vrrpInterface.ip),
     );
     const candidates = this.#hasTunnel ? [...vrrpInterface.others, ...inOtherSubnets] : vrrpInterface.others;
-    const failure = attempt(() => this.#updateRing(rules, { ...vrrpInterface, others: candidates }, facts));
-    if (failure !== undefined) return this.#hasBegun ? failure : this.#reject(failure);
+    const error = attempt(() => this.#updateRing(rules, { ...vrrpInterface, others: candidates }, facts));
+    if (error !== undefined) return this.#hasBegun ? error : this.#reject(error);
     if (!this.#hasTunnel && inOtherSubnets.length > 0) return suggestTunnel(inOtherSubnets);
     if (candidates.length === 0) return undefined;
     if (this.#isOutsideRing) return describeRelayNotReady();
@@ -291,6 +295,9 @@ export class RoutedRelay implements PacketRulesAccess {
     return this.#options.clock.monotonicMs() < this.#outsideRingUntilMs;
   }
 
+  /**
+   * Leaves the ring when no port is relayed any more. Its routes and sets are removed once its iptables rules are gone.
+   */
   #end(): undefined {
     this.#mustAnnounceLeaving ||= this.#ring !== undefined || this.#options.configuration.relay === 'Off';
     if (this.#mustAnnounceLeaving) this.#members.announce(false);
@@ -348,6 +355,7 @@ export class RoutedRelay implements PacketRulesAccess {
     this.#last = { allRules, otherRules };
   }
 
+  /** Turns the relay off for `retryMs`, because the kernel has rejected it. */
   #reject(cause: LvsError): LvsError {
     const error = describeRelayRejection(cause);
     this.#rejection = { error, untilMs: this.#options.clock.monotonicMs() + retryMs };

@@ -37,12 +37,16 @@ const partMs = 10_000;
 const batchEntries = 256;
 /** Writing a replica takes up to 70 µs, so the other directors would drop datagrams at a higher rate. */
 const entriesPerMs = 8;
-/** How often a new entry is sent if its VIP has moved away. The new master cannot repeat what it has missed. */
+/**
+ * How many times a new entry is sent if its VIP has moved away. Copies are needed because the new master cannot repeat
+ * an entry that it has missed.
+ */
 const copiesAfterMove = 3;
 /**
- * How often an entry that a process finds at its start counts as already sent. It is less than `copiesAfterMove`, so
- * the entry is sent again: the last process may have ended together with its keepalived before it had read the newest
- * entries. It is more than 0, so their IPVS connections are left to the kernel's sync daemon.
+ * The number of sends that is assumed for an entry which a process finds at its start. It is less than
+ * `copiesAfterMove`, so the entry is sent again: the last process may have ended together with its keepalived before it
+ * had read the newest entries. It is more than 0, so the IPVS connections of such entries are left to the kernel's sync
+ * daemon.
  */
 const copiesBeforeStart = 1;
 /** A replica outlives the IPVS timeout by this much. IPVS normally deletes it earlier, together with its connection. */

@@ -8,7 +8,7 @@ import { silentBeats } from '#peers';
  */
 const beatsUntilProblem = 10;
 /**
- * The beats after a director has appeared in which the connection table is sent. The second copy makes up for lost
+ * The connection table is sent this many beats after another director has appeared. The second copy makes up for lost
  * datagrams.
  */
 const resendBeats = [1, 15];

@@ -32,7 +32,7 @@ import type { SourceNatSync } from './source-nat-sync.ts';
 import { SyncMonitor } from './sync-monitor.ts';
 import { ConnectionTableReader } from './table-resend.ts';
 
-/** This many IPv6 connections fit the smallest MTU. */
+/** The most connections in one sync datagram. This many IPv6 connections fit the smallest MTU. */
 const connectionsPerDatagram = 16;
 /**
  * Within this time, the kernel's daemon has sent a new connection. It checks once a second for a buffer that is two
@@ -75,6 +75,7 @@ export interface SyncRole {
 
 export class SyncSession {
   readonly #options: SyncSessionOptions;
+  /** A random number that identifies this run in its messages, so that other directors notice a restart. */
   readonly #session = randomInt(2 ** 32);
   readonly #monitor = new SyncMonitor();
   readonly #tableReader: ConnectionTableReader;
@@ -84,6 +85,7 @@ export class SyncSession {
   #role: SyncRole = { held: new Set(), isVrrpBackup: false, rules: undefined };
   #lastBeatMs = Number.NEGATIVE_INFINITY;
   #isResending = false;
+  /** When this director last gave up a shared VIP, on the monotonic clock. */
   #releasedMs = Number.NEGATIVE_INFINITY;
   /**
    * Whether half-open connections must be sent to a new master. It starts as true, because the last process may have
@@ -95,16 +97,19 @@ export class SyncSession {
   #inheritedDueMs: readonly number[] = [];
   #isListingInherited = false;
   #socketProblem: LvsError | undefined;
-  #replicaProblem: LvsError | undefined;
+  #snatCopyProblem: LvsError | undefined;
 
   constructor(options: SyncSessionOptions) {
     this.#tableReader = new ConnectionTableReader(options.clock);
     this.#options = options;
-    options.peers.listen('connectionSync', (bytes, _from, previous) => this.#hear(bytes, previous));
+    options.peers.listen('connectionSync', (bytes, _from, previous) => this.#receiveMessage(bytes, previous));
     this.#socket = options.peers.joinGroup(options);
   }
 
-  /** Whether the new master of a VIP may still lack its youngest connections. */
+  /**
+   * Whether this director has just given up a VIP, and may not yet have synchronized the youngest connections to the
+   * new master.
+   */
   get hasUnsentConnections(): boolean {
     return this.#isSendingHandshakes || this.#options.clock.monotonicMs() - this.#releasedMs < flushMs;
   }
@@ -141,7 +146,7 @@ export class SyncSession {
     return (
       this.#socketProblem ??
       silenceProblem ??
-      this.#replicaProblem ??
+      this.#snatCopyProblem ??
       sourceNat?.problem ??
       this.#tableReader.problem
     );
@@ -198,7 +203,7 @@ export class SyncSession {
     this.#sampler = this.#monitor.needsSample ? this.#openSampler() : undefined;
   }
 
-  #hear(bytes: Buffer, previous: Buffer | undefined): void {
+  #receiveMessage(bytes: Buffer, previous: Buffer | undefined): void {
     const message = decodeMessage(bytes);
     if (message?.syncId !== this.#options.syncId) return;
     this.#monitor.hearDirector(!isSameSession(bytes, previous));
@@ -216,16 +221,20 @@ export class SyncSession {
     return sampler;
   }
 
+  /**
+   * Copies the SNAT entries that another director has sent into this host's state, for the VIPs whose SNAT state is
+   * synchronized.
+   */
   #replicate(entries: readonly SourceNatEntry[]): void {
     const { sourceNat, readIdleSeconds } = this.#options;
     const { held, rules } = this.#role;
     const synchronizedEntries = entries.filter(({ vip }) => rulesOfVip(rules, vip).sourceVips.length > 0);
     try {
       sourceNat?.replicate(synchronizedEntries, held, readIdleSeconds());
-      this.#replicaProblem = undefined;
+      this.#snatCopyProblem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;
-      this.#replicaProblem = error;
+      this.#snatCopyProblem = error;
     }
   }
 
@@ -310,8 +319,9 @@ export class SyncSession {
 
 /**
  * Returns a test for the SNAT connections that only the director that accepted them can serve, because their SNAT state
- * is not synchronized (`sourceVips`). Other directors relay their packets to it. A stale copy would reopen such a
- * connection there, and its drain would wait for it.
+ * is not synchronized (their VIP is not in `sourceVips`). Other directors relay their packets to it. A stale copy that
+ * another director sends back would reopen such a connection on the accepting director, whose drain would then wait for
+ * it.
  */
 function createRelayedTest(rules: PacketRules | undefined): (connection: OpenConnection) => boolean {
   const spans = rules === undefined ? [] : relayedPorts(rules);

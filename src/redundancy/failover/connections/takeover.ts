@@ -1,8 +1,9 @@
 import type { IpAddress } from '#base';
 
 /**
- * The kernel sends its sync within about 2 s. The wait is longer, because it takes 8 s to notice that the old master's
- * process has ended, in which case the wait is extended.
+ * The shortest time for which a new VRRP master waits for the old master's connections, which arrive by connection
+ * sync. The kernel sends its sync within about 2 s. The wait is longer, because it takes 8 s to notice that the old
+ * master's process has ended, in which case the wait is extended.
  */
 const minWaitMs = 10_000;
 /** IPVS forgets a half-open connection after this time, so the old master has nothing more to send. */
@@ -10,7 +11,8 @@ const maxWaitMs = 60_000;
 
 /** Tells for how long after a takeover the old master may still send connections that this director does not know. */
 export class TakeoverWindow {
-  #elsewhere: ReadonlySet<IpAddress> = new Set();
+  /** The VIPs that other directors held at the last `follow`. */
+  #vipsElsewhere: ReadonlySet<IpAddress> = new Set();
   #sinceMs = Number.NEGATIVE_INFINITY;
   #untilMs = Number.NEGATIVE_INFINITY;
 
@@ -24,7 +26,7 @@ export class TakeoverWindow {
     nowMs: number,
   ): void {
     const hasGained = this.#hasGained(() => held);
-    this.#elsewhere = new Set(elsewhere);
+    this.#vipsElsewhere = new Set(elsewhere);
     if (hasGained) this.#sinceMs = nowMs;
     if (hasGained || (nowMs < this.#untilMs && isRestarting()))
       this.#untilMs = Math.min(nowMs + minWaitMs, this.#sinceMs + maxWaitMs);
@@ -39,6 +41,6 @@ export class TakeoverWindow {
   }
 
   #hasGained(readHeld: () => readonly IpAddress[]): boolean {
-    return this.#elsewhere.size > 0 && readHeld().some((vip) => this.#elsewhere.has(vip));
+    return this.#vipsElsewhere.size > 0 && readHeld().some((vip) => this.#vipsElsewhere.has(vip));
   }
 }

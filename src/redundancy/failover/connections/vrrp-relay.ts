@@ -60,8 +60,10 @@ export class VrrpRelay {
   #rulesWithRelay: PacketRules | undefined;
   /** Maps the host's rules to the same rules without the relay part, as the director sees them. */
   readonly #strippedRules = new WeakMap<PacketRules, PacketRules>();
+  /** The MAC address of the next director in the ring, among those that reply. */
   #nextHardwareAddress: string | undefined;
   #replyingCount = 0;
+  /** Whether the probe after the last takeover has found that a director no longer replies. */
   #hasLostDirector = false;
   #probedMs = Number.NEGATIVE_INFINITY;
   /** Whether the other directors have had time to reply to the first probe. */

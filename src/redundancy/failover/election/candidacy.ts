@@ -24,6 +24,10 @@ export interface ServiceAvailability {
 
 /** What a director observes about itself each second, as the input of `Candidacy`. */
 export interface CandidacyFacts {
+  /**
+   * Whether the director is fit to hold VIPs: it has current objects, is not drained or otherwise unfit (as when
+   * isolated), and takes part in the election. `serves` in the result is about its real servers instead.
+   */
   readonly canServe: boolean;
   readonly isDrained: boolean;
   /** Whether the director renews the heartbeat file, which tells keepalived that it can serve. */

@@ -49,13 +49,13 @@ export interface ElectionFacts extends Omit<
 export interface ElectionState {
   /** The VRRP interface, if it has no link. keepalived then takes no part. */
   readonly deadVrrpDevice: string | undefined;
-  /** The shared addresses on an interface without a link. */
+  /** The addresses that VRRP moves and whose interface has no link. */
   readonly unreachable: readonly AddressOnDevice[];
   /** Whether keepalived has listened for so long that it would be master if it heard no adverts. */
   readonly isDecided: boolean;
   /** Whether this director has left every VRRP instance, because tracked scripts with weight 0 fail. */
   readonly hasLeft: boolean;
-  /** Whether a cordon of its node ranks this director last. */
+  /** Whether this director's node is cordoned, and so ranks below equally healthy directors. */
   readonly isCordoned?: boolean;
   /**
    * The addresses that another director holds although its VRRP adverts do not arrive. This director leaves them alone.
@@ -123,8 +123,12 @@ export class Election {
   readonly #priorities: PriorityExchange;
   readonly #networkPreference: NetworkPreference;
   readonly #caches = new Caches();
+  /**
+   * Since when keepalived's VRRP process has run with a link on its interface, so that it can hear adverts. Monotonic.
+   */
   #listeningSinceMs: number | undefined;
   #undecidedSinceMs: number | undefined;
+  /** Whose node is cordoned: this director's (`Own`), or only another's (`Other`). */
   #cordon: CandidacyFacts['cordon'];
   #probedMs = Number.NEGATIVE_INFINITY;
   #unreachable: readonly AddressOnDevice[] = [];
@@ -162,7 +166,7 @@ export class Election {
   get gatewayBindings(): readonly VipBinding[] {
     const { policy } = this.#router;
     if (!this.isMaster || policy.configuration.gatewayAddresses.length === 0) return [];
-    return this.#router.observeHeld().filter(({ vip }) => policy.isGateway(vip));
+    return this.#router.observeHeld().filter(({ vip }) => policy.isGatewayAddress(vip));
   }
 
   /** Whether this is a shared address of which this director is not the master. */
@@ -170,11 +174,15 @@ export class Election {
     // A service that intercepts whole networks has no VIP. Its clients may use any shared address as their gateway, so
     // it is elsewhere only if this director holds none.
     if (isPlaceholderVip(vip)) return this.groups.length > 0 && !this.isMaster;
-    if (this.#router.policy.isGateway(vip)) return !this.gatewayBindings.some((held) => held.vip === vip);
+    if (this.#router.policy.isGatewayAddress(vip))
+      return !this.gatewayBindings.some((held) => held.vip === vip);
     return this.#vips.has(vip) && !this.groups.some((group) => group.isMaster && group.vips.includes(vip));
   }
 
-  /** Whether this director may take back the VIPs for which it is preferred. */
+  /**
+   * Whether this director may take back the VIPs for which it is preferred. It must have been able to serve for the
+   * whole preempt delay (`isSteady`), and its node must not be cordoned.
+   */
   get mayPreempt(): boolean {
     return this.#candidacy.isSteady && this.#cordon !== 'Own';
   }
@@ -193,6 +201,7 @@ export class Election {
   /**
    * Updates the director's health and its wait to join instances. Call it once a second, after keepalived is
    * configured.
+   * @param hasHeartbeat whether the director renews the file that tells keepalived that it can serve
    */
   observe(facts: ElectionFacts, hasHeartbeat: boolean): ElectionState {
     const nowMs = this.#clock.monotonicMs();
@@ -382,7 +391,8 @@ export class Election {
     // `Home` means that an AddressPool prefers this director, and `Priority` that its configured priority is the
     // highest.
     const preference = isPreferred ? 'Home' : hasBestPriority ? 'Priority' : undefined;
-    // `Distant` ranks it below a director that has addresses in more subnets of the VIPs.
+    // The standing is the director's role, such as master or backup, which adds a few points to its priority. `Distant`
+    // ranks it below a director that has addresses in more subnets of the VIPs.
     const standing = this.#networkPreference.hasBetterConnectedPeer(state)
       ? 'Distant'
       : this.#candidacy.findStanding(isMaster, isPreferred || (hasBestPriority && this.mayPreempt));

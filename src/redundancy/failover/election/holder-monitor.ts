@@ -65,7 +65,7 @@ export class HolderMonitor {
    * Evaluates the last probes and sends the next. Call it once a second.
    * @param claimed the addresses that other hosts have announced or replied for since the last call
    */
-  receive(claimed: Iterable<IpAddress>, nowMs: number): void {
+  probeRound(claimed: Iterable<IpAddress>, nowMs: number): void {
     for (const vip of claimed) this.#noteHeld(vip, nowMs);
     if (nowMs - this.#probedMs < replyTimeoutMs) return;
     this.#probedMs = nowMs;

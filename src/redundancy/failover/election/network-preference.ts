@@ -23,7 +23,7 @@ import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts'
  * is better.
  */
 export interface CandidateRank {
-  /** 0, or the negative points that faults cost (`computeHealth`). */
+  /** 0 without faults, and otherwise the negative points that its faults add to the VRRP priority (`computeHealth`). */
   readonly health: number;
   /** The priority that the user has configured, plus a bonus on a preferred node. */
   readonly configured: number;
@@ -33,7 +33,7 @@ export interface CandidateRank {
 export interface Candidate {
   readonly virtualRouterId: number;
   readonly addresses: readonly AddressOnDevice[];
-  /** Undefined if this director cannot take the instance. */
+  /** Undefined if this director cannot become the master of the instance. */
   readonly rank: CandidateRank | undefined;
 }
 
@@ -98,8 +98,8 @@ export class NetworkPreference {
   }
 
   /**
-   * Whether another director ranks at least as high, has each subnet with VIPs that this one has, and has a further
-   * one.
+   * Whether another director is better connected: it ranks at least as high, has an address in each subnet with VIPs in
+   * which this director has one, and also in a further subnet with VIPs.
    */
   hasBetterConnectedPeer({ virtualRouterId, addresses, rank: ownRank }: Candidate): boolean {
     return this.#listPeers(virtualRouterId).some(

@@ -1,7 +1,7 @@
 /**
- * Directors with tracked scripts tell each other their priorities in the VRRP instances that elect the preferred
- * director. They then know the result of that election at once, so a script's weight moves the VIPs after one election
- * instead of two, as in plain keepalived.
+ * A VRRP instance without VIPs elects the preferred director, by the priorities that the user has configured. Directors
+ * with tracked scripts tell each other their priorities in these instances. They then know the result of that election
+ * at once, so a script's weight moves the VIPs after one election instead of two, as in plain keepalived.
  *
  * ```
  * "LP", format (1 byte), and for each instance: VRID (1), priority (1), whether the sender is its master (1)

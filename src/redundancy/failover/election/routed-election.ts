@@ -51,7 +51,10 @@ export class RoutedElection {
     if (vips === undefined ? didElect && !elects : elects) this.addresses.writeCommands(vips ?? []);
   }
 
-  /** Renews the lifetimes of the routed VIPs, which depend on who the routed master is. */
+  /**
+   * Renews the lifetimes of the routed VIPs. They are permanent on the routed master, and expire on any other director
+   * that stops renewing them.
+   */
   reconcile(vips: readonly IpAddress[], master: 'This' | 'Other' | undefined, nowMs: number): void {
     this.#otherMasterSinceMs = master === 'Other' ? (this.#otherMasterSinceMs ?? nowMs) : undefined;
     this.addresses.reconcile(

@@ -76,8 +76,8 @@ export class SharedVipProbes implements ProbingNetwork {
   }
 
   /**
-   * The socket returns each address claim only once, so this also passes the claims to `HolderMonitor` and
-   * `SplitBrainDetector`, and ends the `Handover` of a claimed VIP.
+   * The socket returns each address claim only once, so this also passes the claims to `holders`, which checks that
+   * some director holds each VIP, and to `SplitBrainDetector`. It also ends the `Handover` of a claimed VIP.
    * @returns the addresses that foreign hosts have claimed, each with the MAC address
    */
   receiveAddressClaims(isOwnVip: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
@@ -86,11 +86,11 @@ export class SharedVipProbes implements ProbingNetwork {
     // Conflicts over a VIP on another director are that director's concern.
     const isHeldHere = (ip: IpAddress): boolean => isOwnVip(ip) && !election.isElsewhere(ip);
     const isWatched = (ip: IpAddress): boolean =>
-      isHeldHere(ip) || (election.isMaster && policy.isGateway(ip));
+      isHeldHere(ip) || (election.isMaster && policy.isGatewayAddress(ip));
     const claims = hostNetwork.receiveAddressClaims(
       (ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip),
     );
-    this.holders.receive(claims.keys(), clock.monotonicMs());
+    this.holders.probeRound(claims.keys(), clock.monotonicMs());
     // During a handover to keepalived, this host keeps a copy of the VIP on `lo`. A claim shows that another director
     // has been elected for the VIP, so the copy can go.
     handover.end(handover.bindings.filter(({ vip }) => claims.has(vip) && vips.has(vip)));
@@ -136,12 +136,13 @@ export class SharedVipProbes implements ProbingNetwork {
     );
     const vrrpDevice = this.#vrrpDevice;
     return ([vip, hardwareAddress], device = devices.get(vip)) => {
-      if (!router.policy.isShared(vip) && !router.policy.isGateway(vip)) return 'Foreign';
+      if (!router.policy.isShared(vip) && !router.policy.isGatewayAddress(vip)) return 'Foreign';
       if (directors.has(hardwareAddress)) return 'Director';
       return device === vrrpDevice ? 'Foreign' : 'Unknown';
     };
   }
 
+  /** The addresses that keepalived has put on this host, including gateway addresses. */
   get ownBindings(): readonly VipBinding[] {
     return this.#options.router.observeHeld();
   }

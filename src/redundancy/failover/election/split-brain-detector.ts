@@ -1,7 +1,10 @@
 import type { IpAddress } from '#base';
 import type { HostNetwork, VipBinding } from '#host-network';
 
-/** Two claims of an address this far apart prove a conflict, rather than a VIP that is moving. */
+/**
+ * A host claims an address when it announces it, or replies for it, by ARP or neighbour discovery. Two claims of an
+ * address this far apart prove a conflict, rather than a VIP that is moving.
+ */
 const provenAfterMs = 5000;
 /** How often an address that another host has claimed is probed again. */
 const recheckIntervalMs = 2000;
@@ -41,6 +44,7 @@ export class SplitBrainDetector {
   #recheckedMs = Number.NEGATIVE_INFINITY;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probed: readonly VipBinding[] = [];
+  /** When `receive` was last called. */
   #listenedMs = Number.NEGATIVE_INFINITY;
 
   constructor(hostNetwork: Pick<HostNetwork, 'probeDuplicates' | 'announceVips'>) {

@@ -44,6 +44,8 @@ const outsideNetworkProblem =
 /** Finds the interface of each gateway address. */
 export function placeGateways(settings: Settings, facts: GatewayFacts): readonly GatewayPlacement[] {
   const { gatewayAddresses, directors = [] } = settings;
+  // The addresses of `failover.adoptAddresses`, which the director takes over from another program, do not count as the
+  // host's own.
   const addresses = withoutAdoptable(facts.addresses, settings);
   const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlacement => {
     const subnet = addresses.find((address) => isNeighbour(ip, address));

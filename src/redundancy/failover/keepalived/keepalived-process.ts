@@ -17,9 +17,10 @@ import { differsOnlyInVips, type RoutedMaster, type HeartbeatFiles } from './kee
 /** The minimum interval between starts of a keepalived that exits at once. */
 const restartMs = 5000;
 /**
- * Another director takes over after this long without a heartbeat, plus two of keepalived's checks. That is long enough
- * for a restart to move no VIP, even on a busy host. The kernel keeps forwarding in the meantime, and misses only
- * configuration changes and real server failures.
+ * The heartbeat is a file whose mtime the director renews while it can serve. Another director takes over after this
+ * long without a renewal, plus two of keepalived's checks. That is long enough for a restart to move no VIP, even on a
+ * busy host. The kernel keeps forwarding in the meantime, and misses only configuration changes and real server
+ * failures.
  */
 const heartbeatTimeoutMs = 13_000;
 /** keepalived wakes several times a second. It counts as hung if it has not run for this many checks. */
@@ -75,12 +76,14 @@ export class KeepalivedProcess {
   }
 
   /**
-   * The ip(8) batch files by which keepalived makes the routed VIPs permanent (`keep`) or lets them expire (`limit`).
+   * The ip(8) batch files by which keepalived makes the routed VIPs (those that BGP announces) permanent (`keep`), or
+   * lets them expire (`limit`). It keeps them on the one director that it has elected for that.
    */
   get commandFiles(): RoutedMaster['commands'] {
     return { keep: this.#path('keep-routed'), limit: this.#path('limit-routed') };
   }
 
+  /** The files that `writeHeartbeat` and `writeWeight` write, and that keepalived tracks. */
   get heartbeatFiles(): HeartbeatFiles {
     return {
       alive: this.#path('beat'),
@@ -94,7 +97,7 @@ export class KeepalivedProcess {
     return this.#pid !== undefined;
   }
 
-  /** Whether the child process that speaks VRRP runs. */
+  /** Whether keepalived's VRRP child process is running. */
   get isElecting(): boolean {
     return this.#daemon.pidIn(this.#vrrpPidFile) !== undefined;
   }
@@ -210,7 +213,7 @@ export class KeepalivedProcess {
     const pid = this.#pid;
     const file = this.#path('keepalived.conf');
     const { keep, limit } = this.commandFiles;
-    // keepalived's last notify command would otherwise restore VIPs that have been released since.
+    // When keepalived stops, it runs one of these batch files, which would restore VIPs that have been released since.
     for (const commandFile of [keep, limit]) rmSync(commandFile, { force: true });
     // A rename works on a full disk.
     if (existsSync(file)) renameSync(file, this.#pendingReloadFile);

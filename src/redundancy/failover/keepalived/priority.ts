@@ -26,8 +26,9 @@ export const joiningWeight = -200;
 export const faultWeight = -254;
 
 /**
- * The limits of the priority by whom a director serves (`Fitness.serves`). Faults add up, so without them a director
- * with several would rank below one that serves nobody. They apply before the bonus of a preferred director.
+ * The limits of the priority, by whether a director serves somebody, may do so, or serves nobody (`Fitness.serves`).
+ * Faults add up, so without these limits a director with several would rank below one that serves nobody. They apply
+ * before the bonus of a preferred director.
  */
 const minServingPriority = 22;
 const unconfirmedPriority = 21;
@@ -39,13 +40,14 @@ const maxIdlePriority = 17;
  */
 const lossStep = 7;
 /**
- * The step without a heartbeat. It can be smaller, because such a director gets no bonus, and that keeps it above a
- * director that has lost all services.
+ * Replaces `lossStep` for a director without a heartbeat. It can be smaller, because such a director gets no bonus. The
+ * smaller step keeps it above a director that has lost all services.
  */
 const noHeartbeatLossStep = 5;
 const maxLossSteps = 5;
 const allLostWeight = -84;
 const drainedWeight = -40;
+/** The points for all tracked links together. `computeLinkWeight` divides them among the links. */
 const allLinksWeight = -42;
 
 /**

@@ -78,11 +78,15 @@ export class SharingPolicy {
     return cordoned.some(({ ip }) => ip === vrrpInterface.ip) ? 'Own' : 'Other';
   }
 
-  isGateway(ip: IpAddress): boolean {
+  /** Whether it is one of `gatewayAddresses`, the default gateways of NAT servers, which move with the VIPs. */
+  isGatewayAddress(ip: IpAddress): boolean {
     return this.configuration.gatewayAddresses.includes(ip);
   }
 
-  /** Returns a function that maps an address to its VRRP instance. @param directors those of one network */
+  /**
+   * Returns a function that maps an address to its group: the addresses that move together in one VRRP instance.
+   * @param directors the directors of one network
+   */
   group(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
     const groupOf = groupAddresses(this.addressPools, directors, this.configuration);
     const directorsKey = directors.map(({ ip }) => ip).join();

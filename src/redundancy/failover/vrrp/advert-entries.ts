@@ -16,6 +16,7 @@ export class AdvertConntrackEntries {
   readonly #router: Pick<VrrpRouter, 'peers' | 'policy'>;
   readonly #hostNetwork: Pick<HostNetwork, 'conntrack' | 'listFirewalls'>;
   #dueMs = Number.NEGATIVE_INFINITY;
+  // The error of the last renewal, if it has failed.
   failure: LvsError | undefined;
 
   constructor(

@@ -16,7 +16,7 @@ import { toBinding } from './vrrp-instances.ts';
 
 /** The handover timeout, which is longer than keepalived's start or its removal of addresses. */
 const timeoutMs = 10_000;
-/** This wait is longer than another director needs to take over, or to reply to a probe. */
+/** This wait is longer than another director needs to take over, or to reply to an ARP or NDP probe for a VIP. */
 const replyWaitMs = 500;
 /** The master stops sharing a VIP this much later than the backups, which would otherwise take it over. */
 const lingerMs = 3000;
@@ -127,15 +127,15 @@ export class Handover {
     if (this.#copies.size === 0) return;
     const isOnUplink = this.#observePresence();
     const returningSet = new Set(returning);
-    const elected = this.bindings.filter(
+    const passedToKeepalived = this.bindings.filter(
       (binding) =>
         !returningSet.has(binding) &&
         (isOnUplink(binding) || (isKeepalivedRunning && this.#isOverdue(binding))),
     );
-    const bound = this.#hostNetwork.bindVips(returning.filter((binding) => !isOnUplink(binding)));
-    const kept = returning.filter((binding) => isOnUplink(binding) && this.#isOverdue(binding));
-    this.#hostNetwork.setVipLifetime(kept, undefined);
-    this.end([...elected, ...bound.map(({ binding }) => binding), ...kept]);
+    const reboundVips = this.#hostNetwork.bindVips(returning.filter((binding) => !isOnUplink(binding)));
+    const neverRemoved = returning.filter((binding) => isOnUplink(binding) && this.#isOverdue(binding));
+    this.#hostNetwork.setVipLifetime(neverRemoved, undefined);
+    this.end([...passedToKeepalived, ...reboundVips.map(({ binding }) => binding), ...neverRemoved]);
   }
 
   /**
@@ -184,12 +184,14 @@ export class Handover {
     return this.#clock.monotonicMs() - (this.#copies.get(vip)?.sinceMs ?? 0) >= timeoutMs + this.#electionMs;
   }
 
+  /** Reads the host's addresses, and returns a test of whether a VIP is on its device. */
   #observePresence(): (binding: VipBinding) => boolean {
     const observed = new Set(this.#hostNetwork.observeAddresses().map(({ ip, device }) => `${ip} ${device}`));
     return ({ vip, device }) => observed.has(`${vip} ${device}`);
   }
 }
 
+/** Returns the binding of a VIP's copy on the loopback device (`withdrawnVipDevice`). */
 function copyOf({ vip }: VipBinding): VipBinding {
   return { vip, device: withdrawnVipDevice, announce: false };
 }

@@ -24,6 +24,7 @@ const missesUntilFree = 2;
  */
 export class JoinGuard {
   readonly #hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
+  /** The VIPs that another director holds, until `admit` has seen them. */
   readonly #held = new Set<IpAddress>();
   /** By VRID. */
   readonly #waits = new Map<number, Wait>();
@@ -32,7 +33,10 @@ export class JoinGuard {
     this.#hostNetwork = hostNetwork;
   }
 
-  /** Records that another director replied for a VIP that is about to be shared. */
+  /**
+   * Records that another director has replied to the ARP or neighbour probe for a VIP that is about to be given to
+   * keepalived.
+   */
   noteHeld(vip: IpAddress): void {
     this.#held.add(vip);
   }

@@ -98,7 +98,10 @@ export class VrrpRouter {
     return this.#hasRouted && !this.policy.isOnlyDirector;
   }
 
-  /** Records whether there are routed VIPs. Until the cluster has been read, those of an earlier process count too. */
+  /**
+   * Records whether there are routed VIPs, which BGP announces and no VRRP master holds. Until the directors and pools
+   * have been read (`policy.source`), those of an earlier process count too.
+   */
   setRouted(hasRouted: boolean): void {
     const { configuration, addressPools } = this.policy;
     // Clients of intercepted networks reach the directors through the gateway addresses, which need an election. The
@@ -135,6 +138,7 @@ export class VrrpRouter {
     else if (keepalived.configuration !== undefined) keepalived.ensure(keepalived.configuration);
   }
 
+  /** Computes the VRRP instances for these VIPs, and passes the resulting configuration to keepalived. */
   #rewrite(vips: readonly AddressOnDevice[]): void {
     const { keepalived, policy, handover } = this;
     const { configuration, hostNetwork, clock } = this.#options;
@@ -170,6 +174,8 @@ export class VrrpRouter {
         listAddresses(desired).filter(({ ip }) => !configuredIps.has(ip)),
       );
     }
+    // This director is joining an instance if keepalived has no address for it yet, and none of them is being handed
+    // over on this host.
     const isJoining = ({ virtualRouterId, addresses }: InstanceAddresses): boolean =>
       listAddresses(this.configured, virtualRouterId).length === 0 &&
       !addresses.some(({ ip }) => handover.has(ip));
@@ -189,7 +195,7 @@ export class VrrpRouter {
 
   /**
    * Returns a comment for keepalived.conf with the index of each interface. It changes when an interface is created
-   * again, and so causes a reload. Without one, keepalived can stay in its fault state.
+   * again, and so causes a reload. Without that reload, keepalived can stay in its fault state.
    * @returns undefined if an interface is missing
    */
   #formatIndexes(addresses: readonly AddressOnDevice[]): string | undefined {

@@ -80,7 +80,7 @@ class Director {
     this.trust = new PeerTrust(new ProvenPeers(this.folder), new RecordingLogger(), send);
     this.trust.setKeys(keys);
     const others = this.#wire.ips.filter((ip) => ip !== this.ip);
-    this.trust.follow({ ownIp: this.ip, others, syncSources: [this.#source] });
+    this.trust.setMembers({ ownIp: this.ip, others, syncSources: [this.#source] });
   }
 
   /** @returns what the others have believed */
@@ -187,7 +187,7 @@ describe('directors with one key', () => {
   it('forget a director that has left the list', () => {
     const { a } = pairWith([one], [one]);
     assert.deepEqual(readdirSync(join(a.folder, 'peers')), ['192.0.2.2']);
-    a.trust.follow({ ownIp: a.ip, others: ['192.0.2.3'], syncSources: [] });
+    a.trust.setMembers({ ownIp: a.ip, others: ['192.0.2.3'], syncSources: [] });
     assert.deepEqual(readdirSync(join(a.folder, 'peers')), []);
   });
 });
