@@ -32,6 +32,7 @@ import { openActiveDirector, type DirectorOptions, type ActiveDirector } from '.
 
 export interface ClusterDirectorOptions extends DirectorOptions {
   readonly nodeName: string;
+  /** The Secret with the key that authenticates the messages between directors. */
   readonly peerSecret?: SecretName | undefined;
   readonly connection: ClusterConnection;
   readonly metrics: DirectorMetrics & ClusterMetrics;
@@ -130,7 +131,7 @@ export class ClusterDirector {
     provideWatchMetrics(options.metrics, { ...this.#kinds, ownDirector }, clock);
     provideQueueMetrics(options.metrics, { [directorQueue]: () => this.#directorObject.queue });
     this.#kinds.nodes.store.subscribe((change) => {
-      if (change.kind === 'listed' || ('key' in change && change.key === nodeName)) this.#watchLabel();
+      if (change.kind === 'listed' || ('key' in change && change.key === nodeName)) this.#checkLabel();
     });
   }
 
@@ -156,7 +157,7 @@ export class ClusterDirector {
       });
     }
     await this.#enqueueTransition(() => (role === 'NoDirector' ? this.#retire() : this.#serve()));
-    this.#watchLabel();
+    this.#checkLabel();
   }
 
   /** The running director, or undefined if this node is not a director. */
@@ -207,7 +208,7 @@ export class ClusterDirector {
   }
 
   /** Acts on a change of the director label. The API server is queried first, because the store may be stale. */
-  #watchLabel(): void {
+  #checkLabel(): void {
     const node = this.#kinds.nodes.store.get(this.#options.nodeName);
     const mayServe = node === undefined || isDirectorNode(node);
     const isDone = mayServe
@@ -236,7 +237,7 @@ export class ClusterDirector {
     this.#cancelRetry?.();
     this.#cancelRetry = this.#options.timers.after(retryMs, () => {
       this.#cancelRetry = undefined;
-      this.#watchLabel();
+      this.#checkLabel();
     });
   }
 

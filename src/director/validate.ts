@@ -112,6 +112,8 @@ function listRejections(
     knownConfiguration !== undefined &&
     describeFailover(knownConfiguration) !== undefined &&
     knownConfiguration.failover?.synchronizeConnections === true;
+  // The kernel allows no servers of another IP family than their VIP's beside sync daemons (`listMixedFamilies`). Notes
+  // are added for NAT servers that several virtual ports share, and for health checks that cover several ports.
   const problems = [
     ...desired.rejections,
     ...(hasSync ? listMixedFamilies(desired) : []).map((problem) => ({

@@ -109,6 +109,9 @@ function provideProber(metrics: HealthMetrics, readStats: ReadStats): void {
 const states = ['up', 'down', 'new', 'flapping', 'held', 'standby'] as const;
 type ServerState = (typeof states)[number];
 
+/**
+ * Provides the metrics of each IPVS service. `base` is the service as the objects describe it, before health checks.
+ */
 function provideServices(metrics: HealthMetrics, readStats: ReadStats): void {
   const flagSeries = function* (value: (health: ServiceHealth) => boolean): Series<ServiceLabel> {
     for (const [key, health] of readStats()?.memory.services ?? [])

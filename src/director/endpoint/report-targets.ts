@@ -33,9 +33,11 @@ function computeTargets({ services, accepted }: DesiredState): readonly ReportTa
   for (const { owner, isForProbes, realServers } of services.values()) {
     const virtualService = objectKey({ namespace: owner.namespace ?? 'default', name: owner.name });
     const endpoint = endpointsByService.get(virtualService);
+    // A service with `isForProbes` has no clients: it only forwards health checks to one real server.
     if (endpoint === undefined || isForProbes === true) continue;
     for (const { key, intent, isSorry, refuses } of realServers.values()) {
-      // An entry with `refuses` is no server: the director itself rejects its clients.
+      // An entry with `refuses` is no server: the director itself rejects its clients. An `intent` other than `Serving`
+      // means that the server is draining or leaving.
       if (intent !== 'Serving' || isSorry || refuses) continue;
       targets.set(`${virtualService} ${key.rip}`, {
         virtualService,

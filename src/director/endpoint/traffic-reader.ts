@@ -86,6 +86,7 @@ export class TrafficReader {
   #learnOwners(): void {
     const { table, desired } = this.#options.current();
     const owners = new Map([...this.#owners].filter(([name]) => table.has(name)));
+    // An IPVS service with `isForProbes` only carries health checks, so its traffic is not reported.
     for (const [name, { owner, isForProbes }] of desired?.services ?? [])
       if (isForProbes !== true) owners.set(name, owner);
     this.#owners = owners;

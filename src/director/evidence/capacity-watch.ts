@@ -33,7 +33,10 @@ export class CapacityWatch {
     this.#options = options;
   }
 
-  /** @throws LvsError when the kernel cannot be read */
+  /**
+   * Returns the tables that are running short, and the share of SNAT source ports in use where it is highest.
+   * @throws LvsError when the kernel cannot be read
+   */
   read(index: ServiceIndex, conntrack: ConntrackReading | undefined, nowMs: number): Evidence['capacity'] {
     const { traffic, files, conntrackLimit } = this.#options;
     const recommendedLimit =

@@ -57,6 +57,7 @@ export function collectEvidence(
   // The services whose clients arrive at this host, and do not get as far as IPVS.
   const unreached: string[] = [];
   for (const [key, service] of services) {
+    // A service with `isForProbes` only forwards probes to one real server, and has no clients.
     if (service.isForProbes === true) continue;
     const record = sources.traffic.recordOf(key);
     if ((record?.findings.size ?? 0) > 0 || probed.has(key))
@@ -155,6 +156,7 @@ function listRefusingFaults(
   const reason = 'ConnectionsRefused';
   const common = { object: service.owner, service: key, clientTarget: key, reason, isOutage: false } as const;
   return [...service.realServers].flatMap(([realServer, server]) => {
+    // `Lasting` means that the server has refused connections for long enough to be reported.
     if (server.refusal !== 'Lasting') return [];
     const facts = {
       ...gatherFacts({ key, service, realServer, server }, sources),
@@ -237,6 +239,7 @@ function gatherFacts(
     isPod: server.isPod,
     isForNetworks: index.interceptionOf(service) !== undefined,
     isOnePacket: (service.config.flags & serviceFlags.ONEPACKET) !== 0,
+    // The result of the director's own connection to the server's address, at the service's port.
     portProbe:
       prober.portResultOf(key, realServer) ??
       (server.check?.probe.target.port === server.key.port ? 'open' : undefined),
@@ -246,7 +249,10 @@ function gatherFacts(
   };
 }
 
-/** Keeps the reported figures while they are roughly right, because each change is written to the API server. */
+/**
+ * The extent of a fault says which clients fail, and what share. This keeps the reported figures while they are roughly
+ * right, because each change is written to the API server.
+ */
 function stabiliseExtent(
   before: ServerFault['extent'],
   { share, clients, clientCount, mayBeBan }: Finding,

@@ -22,7 +22,9 @@ const windowMs = 30_000;
  * reports its fault until `findingMs` pass without another failure.
  */
 export class DatagramRecord {
+  /** The current finding of each server that has one. */
   readonly findings = new Map<string, Finding>();
+  // When the counters last showed a server responding to at least half of its datagrams.
   servedAtMs: number | undefined;
   readonly #trials = new Map<string, readonly Trial[]>();
   /** The smallest average payload of requests that have got responses. Shorter datagrams may be keep-alives. */
@@ -71,6 +73,7 @@ export class DatagramRecord {
       ...added,
     ];
     this.#trials.set(server, trials);
+    // A total failure is a series of failures without a success. A partial failure has successes in between.
     const failingTrials =
       findTotalFailure(trials) ??
       (service.responds ? findPartialFailure(trials, minFailureShare) : undefined);

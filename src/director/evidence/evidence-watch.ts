@@ -32,7 +32,7 @@ export interface EvidenceWatchOptions extends CapacityWatchOptions, TrafficWatch
   readonly onEvidence: (evidence: Evidence) => void;
 }
 
-/** The kernel updates its counters every two seconds. */
+/** How often the counters of the kernel and conntrack are read. The kernel updates its counters every two seconds. */
 const intervalMs = 5000;
 /** conntrack counts as full until it has dropped nothing for this long. */
 const conntrackFullMs = 20_000;
@@ -48,6 +48,7 @@ export class EvidenceWatch {
   readonly #capacityWatch: CapacityWatch;
   /** The real servers that are at their `upperThreshold`. */
   readonly #fullServers = new FullServers();
+  /** How full the kernel's tables are, and which resources are short. */
   #capacity = noEvidence.capacity;
   #serviceIndex: ServiceIndex | undefined;
   #evidence = noEvidence;
@@ -167,6 +168,7 @@ export class EvidenceWatch {
   }
 }
 
+/** `proofs` says for each VirtualService what has shown that it works: client traffic, or a probe through the VIP. */
 function isSameEvidence(a: Evidence, b: Evidence): boolean {
   const toJson = (evidence: Evidence) => ({
     ...evidence,

@@ -66,6 +66,7 @@ export interface Evidence {
   /** Whether conntrack drops packets because its table is full. IPVS never sees them. */
   readonly isConntrackFull: boolean;
   readonly capacity: {
+    /** The kernel tables that are running out, such as conntrack or the SNAT source ports. */
     readonly shortages: readonly Shortage[];
     /** The used share of the SNAT source ports, for the real server that has the fewest left. */
     readonly sourcePortShare: number;
@@ -87,6 +88,8 @@ export const maxNamedInMessage = 3;
 
 /** Summarises the faults of real servers as one fault for each VirtualService. */
 export function describeFaults(servers: readonly ServerFault[]): Evidence['services'] {
+  // A higher rank is worse. It is negative for a fault that the ban of one client may explain, unless that is an
+  // outage.
   const rank = ({ isOutage, isTakenOut, extent }: ServerFault): number =>
     2 * Number(isOutage) + Number(isTakenOut !== true) - 2 * Number(extent?.mayBeBan === true);
   const worstFirst = servers.toSorted((a, b) => rank(b) - rank(a));

@@ -39,7 +39,7 @@ export function lacksServer({ flow, server }: Sample): boolean {
   return flow.isForwardingSeen && server === undefined;
 }
 
-/** The time of two readings of the IPVS counters. */
+/** Samples count as recent for this long, which covers two readings of the IPVS counters. */
 const recentMs = 10_000;
 
 /**

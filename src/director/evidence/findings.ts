@@ -116,14 +116,15 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
     const share = oldFinding === undefined ? minFailureShare : minFailureShare / 2;
     // The sample can lack a client's ACK, and such a connection counts as served. So the connections whose whole
     // handshake was captured are tested on their own first, because the wrongly served ones could hide their failures.
+    // `plainSeenMs` says until when the sample has had all packets without SYN, FIN or RST.
     const fullyObserved = settled.filter(({ flow }) => flow.plainSeenMs >= handshakeMs);
     const failuresInRow = findTotalFailure(settled) ?? pooledFailures.get(server);
-    const isByChance =
+    const isStreakByChance =
       oldFinding !== undefined &&
       oldFinding.share < 1 &&
       (failuresInRow?.length ?? 0) < Math.min(minInRowAfterPartial, settled.length);
     const run =
-      (isByChance ? undefined : failuresInRow) ??
+      (isStreakByChance ? undefined : failuresInRow) ??
       findPartialFailure(fullyObserved, share) ??
       findPartialFailure(settled, share);
     const finding =
@@ -215,6 +216,7 @@ function describeRun(run: readonly Attempt[]): Finding | undefined {
     share: failed.length / run.filter(({ atMs }) => atMs <= lastMs).length,
     clients: nameClients(clients, served),
     clientCount: clients.length,
+    // `arrived` means that the server's SYN-ACK has reached this host, and has not passed on to the client.
     areRepliesStuck: isMostly(({ reply }) => reply === 'arrived'),
     isFiltered: refused.some(({ flow }) => flow.hasError && flow.protocol === 'TCP'),
     lastMs,

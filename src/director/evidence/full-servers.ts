@@ -19,7 +19,7 @@ export function isFull({ config, connections }: ObservedRealServer, wasFull: boo
 /** Finds the real servers that are at their `upperThreshold`. */
 export class FullServers {
   readonly #caches = new Caches();
-  /** By `formatEntry`. */
+  /** The full servers, each as the key of its IPVS service and its own key, separated by a space. */
   entries: readonly string[] = [];
   /** The VirtualServices with a port on which all servers are full, by `formatObjectRef`. */
   faults: ReadonlyMap<string, ServiceFault> = new Map();

@@ -53,7 +53,7 @@ export function hasResponse({ protocol, receivedBytes, responseBytes, hasServerF
 }
 
 /** When the first side has closed the connection, or else when it began. */
-export function endOf({ startMs, clientEndMs, serverEndMs }: Flow): number {
+export function endTimeMsOf({ startMs, clientEndMs, serverEndMs }: Flow): number {
   return startMs + Math.min(clientEndMs ?? serverEndMs ?? 0, serverEndMs ?? Infinity);
 }
 
@@ -65,7 +65,7 @@ export function classifyResponse(flow: Flow, minRequestBytes: number, nowMs: num
   const { clientEndMs = Infinity, serverEndMs = Infinity } = flow;
   if (hasResponse(flow)) return 'served';
   if (!isEndSeen(flow) || flow.responseBytes > 1) return 'unclear';
-  if (nowMs - endOf(flow) < closingMs) return 'pending';
+  if (nowMs - endTimeMsOf(flow) < closingMs) return 'pending';
   const isHung = flow.isForwardingSeen && serverEndMs === Infinity && !flow.isResetByClient;
   // If outgoing packets were not captured, a server that has closed first looks like a client that has not waited.
   const hasWaited =

@@ -27,6 +27,7 @@ export class ServiceIndex {
   /** What the packet sampler must capture: the ports of all services, and the UDP ports of GUE tunnels. */
   get scope(): SampleRequest['scope'] {
     if (this.#scope !== undefined) return this.#scope;
+    // `isForProbes` marks an IPVS service that carries only the director's own health checks.
     const services = [...this.desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
     const guePorts = new Set<number>();
     for (const { realServers } of services)

@@ -3,7 +3,7 @@ import type { Flow } from '#capture';
 import { minFailureShare, listFailed } from './failing-run.ts';
 import { ignoreScansAndLoneSyns, updateFindings, type Attempt, type Findings } from './findings.ts';
 import {
-  endOf,
+  endTimeMsOf,
   hasResponse,
   isFault,
   classifyDelivery,
@@ -73,6 +73,7 @@ export class ServiceRecord {
   evaluate(service: { readonly serverCount: number; readonly responds: boolean }, nowMs: number): void {
     this.#evaluatedMs = nowMs;
     for (const sample of this.samples) this.#recordServed(sample);
+    // The size from which a request counts as one that should get a response.
     const minBytes = this.#minRequestBytes ?? (service.responds ? 1 : Infinity);
     let failed: readonly Attempt[] = [];
     for (const stage of stages) {
@@ -87,7 +88,7 @@ export class ServiceRecord {
           flow: sample.flow,
           server: sample.server,
           outcome: classifyStage(stage, sample, minBytes, nowMs),
-          atMs: stage === 'handshake' ? sample.flow.startMs : endOf(sample.flow),
+          atMs: stage === 'handshake' ? sample.flow.startMs : endTimeMsOf(sample.flow),
         }));
       this.#evaluateStage(stage, attempts, nowMs);
       failed = failed.concat(listFailed(attempts));
@@ -119,6 +120,7 @@ export class ServiceRecord {
         ({ flow, server }) => server !== undefined || flow.isEstablished || flow.forwardedTo !== undefined,
       ) + 1,
     );
+    // `isForwardingSeen` means that the sample would include the SYN that this host forwards to a server.
     return recent.some(
       ({ flow }) =>
         flow.isForwardingSeen &&
@@ -139,7 +141,7 @@ export class ServiceRecord {
     this.samples = this.samples.filter(({ flow, isNat }) => {
       const isWaiting =
         isNat && flow.requestBytes > 0 && flow.clientEndMs === undefined && !hasResponse(flow);
-      const isKept = nowMs - (isNat ? endOf(flow) : flow.startMs) < (isWaiting ? waitingMs : windowMs);
+      const isKept = nowMs - (isNat ? endTimeMsOf(flow) : flow.startMs) < (isWaiting ? waitingMs : windowMs);
       if (!isKept) forget(flow);
       return isKept;
     });
@@ -149,6 +151,7 @@ export class ServiceRecord {
 
   #recordServed({ flow, server }: Sample): void {
     if (!flow.isEstablished || (flow.isForwardingSeen && server === undefined)) return;
+    // The size of a request is known only if the sample has included packets without SYN, FIN or RST (`plainSeenMs`).
     if (flow.plainSeenMs > 0 && hasResponse(flow))
       this.#minRequestBytes = Math.min(this.#minRequestBytes ?? Infinity, flow.requestBytes);
     if (flow.startMs <= (this.servedAtMs ?? -Infinity)) return;

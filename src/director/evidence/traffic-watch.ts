@@ -42,10 +42,13 @@ export class TrafficWatch {
   readonly counters: ServerCounters;
   readonly #options: TrafficWatchOptions;
   readonly #sampler: ConnectionSampler;
+  /**
+   * The records of TCP services, from sampled connections. `#datagrams` has those of UDP services, from counters alone.
+   */
   readonly #records = new Map<string, ServiceRecord>();
   readonly #datagrams = new Map<string, DatagramRecord>();
   #index: ServiceIndex | undefined;
-  /** The destinations of suspected faults, of which more connections are sampled. */
+  /** The destinations (hashes of VIP and port) with suspected faults, of which more connections are sampled. */
   #suspectDestinations: readonly number[] = [];
   #evaluatedMs = -Infinity;
   #lastConnectionMs = -Infinity;

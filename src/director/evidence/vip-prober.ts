@@ -29,6 +29,9 @@ const unreachedReasons: ReadonlySet<FailureReason | undefined> = new Set<Failure
 
 type ProbeChecker = Pick<Checker, 'setChecks' | 'stateOf' | 'close'>;
 
+/**
+ * What a probe has found: the server replies (`open`), refuses the connection (`closed`), or is not reached (`silent`).
+ */
 type Reply = 'open' | 'closed' | 'silent';
 
 const maxPortProbes = 64;
@@ -102,6 +105,10 @@ function findPort({ service, realServer }: ServerFault, { services }: DesiredSta
   return server.check?.probe.target.port === port ? undefined : { ip: rip, port };
 }
 
+/**
+ * Lists the TCP checks for servers whose clients fail: to the server's own port, and from the VIP as a stand-in for a
+ * client.
+ */
 function listPortChecks(faults: readonly ServerFault[], desired: DesiredState): readonly Check[] {
   const common = { policy: { ...policy, failureThreshold: 1 }, start: initialCheckState };
   return (['stand-in', 'port'] as const).flatMap((kind) =>

@@ -126,7 +126,8 @@ export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): Fitn
   const interruptedPool = own.interrupted.find((pool) =>
     successors.some(({ announced }) => announced.includes(pool)),
   );
-  // Without any report, only the priorities of VRRP compare the directors.
+  // If no other director reports, this one cannot compare itself with them. It then counts all its own faults and lost
+  // VIPs, and leaves the comparison to the VRRP priorities.
   const hasNoReports = hasSilentPeer && others.length === 0;
   const isBehind =
     (hasNoReports ? own.lostVips : servedElsewhere).length > 0 ||
@@ -177,7 +178,8 @@ function hasLastRoute({ own, others }: FitnessFacts): boolean {
 
 /**
  * Lists the serving directors that have no fault which this one lacks. If no reporting director is the master, a silent
- * one must have won the election. It counts as having no faults, because it would not have won with more.
+ * one must have won the election, and is added to the list. It counts as having no faults, because it would not have
+ * won with more.
  */
 function listEqualOrFitter({ own, others, hasSilentPeer }: FitnessFacts): readonly Fitness[] {
   const reportingPeers = others.filter(({ isServing, faults }) => isServing && isSubset(faults, own.faults));

@@ -58,6 +58,9 @@ const startupMs = 20_000;
 export class FitnessMonitor {
   readonly #options: FitnessOptions;
   readonly #caches: Caches;
+  /**
+   * `fallbackVips` are computed by the same function as `lostVips`, with other input, so they need their own caches.
+   */
   readonly #fallbackCaches = new Caches();
   readonly #routes: ServerRoutes;
   readonly #exchange: ReportExchange<'roles' | Exclude<keyof Fitness, `is${string}`>> | undefined;
@@ -109,6 +112,12 @@ export class FitnessMonitor {
     return this.#decision;
   }
 
+  /**
+   * Returns what this director tells the others about itself. `lostVips` are the routed VIPs for which it reaches no
+   * real server, and `fallbackVips` those whose clients get only sorry servers or servers that fail their checks.
+   * `announced` are the address pools that an established BGP session carries, and `interrupted` those whose sessions
+   * are all down.
+   */
   #describeSelf({ view, declared, effective, health, isDrained }: FitnessInput): FitnessFacts['own'] {
     const { host, nodeName = '', bgp } = this.#options;
     const { isMaster = false, mustKeepRoutedVips = false } = host.failover ?? {};

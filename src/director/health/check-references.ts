@@ -301,6 +301,7 @@ function referencesOf({
             kind: 'Secret',
             namespace,
             name: clientCertificate.name,
+            // A Secret has fixed keys, so the reference names none.
             key: '',
           } as const,
         ]),

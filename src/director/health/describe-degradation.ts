@@ -2,7 +2,7 @@ import { lookUpReason } from '#base';
 import type { ServiceFault, DegradedService } from '#plan';
 
 /** The severity of each problem for clients. A higher number is worse. */
-const ranks: Readonly<Record<ServiceFault, number>> = {
+const severityRanks: Readonly<Record<ServiceFault, number>> = {
   Degraded: 0,
   HealthIgnored: 1,
   QuorumLost: 2,
@@ -10,12 +10,13 @@ const ranks: Readonly<Record<ServiceFault, number>> = {
   NoneUp: 4,
 };
 
+/** Whether service `a` has a fault that harms its clients more than that of `b`. */
 export function isWorse(a: DegradedService, b: DegradedService): boolean {
-  return ranks[a.fault] > ranks[b.fault];
+  return severityRanks[a.fault] > severityRanks[b.fault];
 }
 
 /** Whether a service with this fault still serves its clients. */
-export function canServe(reason: ServiceFault): boolean {
+export function canServeDespite(reason: ServiceFault): boolean {
   return lookUpReason(reason).severity !== 'error';
 }
 

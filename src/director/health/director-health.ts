@@ -142,8 +142,10 @@ export class DirectorHealth {
    * needs a route: an IPVS service with a firewall mark that leads to this one server. The kernel still lacks it.
    */
   readonly #awaitingRoute = new Map<string, CheckState>();
+  /** The references to Secrets and ConfigMaps in the checks, by service. */
   #uses: ReadonlyMap<string, readonly ReferenceUse[]> = emptyMap;
   #referencesVersion = 0;
+  /** Each probe, with the certificates from its Secrets and ConfigMaps filled in. */
   readonly #filledProbes = new WeakMap<Probe, Probe>();
   /**
    * The checks that still wait for a Secret or ConfigMap, keyed by `formatEntry`. Each keeps the initial state that it
@@ -322,7 +324,10 @@ export class DirectorHealth {
     return { ...check, probe, start };
   }
 
-  /** Returns the same object for the same probe, because probes are compared by identity. */
+  /**
+   * Returns the probe with the certificates that it refers to. The same probe gives the same object, because probes are
+   * compared by identity.
+   */
   #fillProbe(probe: Probe, { server }: CheckedServer, references: CheckReferences): Probe {
     const spec = references.fill(probe.spec, namespaceOf(server.owner));
     if (spec === probe.spec) return probe;

@@ -18,6 +18,7 @@ type RefusingEntries = ReadonlyMap<string, string>;
  */
 export function previewHealth(nowMs: () => number, refusing: RefusingEntries = emptyMap): DirectorHealth {
   const checkStates = new Map<string, CheckState>();
+  // `New` says that a server has only just begun to refuse connections, so that it is not reported yet.
   const refusals = new Map([...refusing.values()].map((name) => [name, 'New'] as const));
   return new DirectorHealth({
     nowMs,

@@ -64,6 +64,7 @@ export class RefusingServers {
     this.#closedPorts = new ClosedPorts({
       ...options,
       after: (delayMs, callback) => this.#after(delayMs, callback),
+      // Whether a service that may take this server out still has it.
       isNeeded: (server) => {
         const desired = this.#desired;
         return (
@@ -143,7 +144,8 @@ export class RefusingServers {
         return counts === undefined || counts.active + counts.inactive === 0;
       });
     // Resets are dropped only if every service with connections to the server may take it out, and this host holds one
-    // of the VIPs. With FTP on this host, `expire_nodest_conn` stays 0, so a repeated SYN would get the same server.
+    // of the VIPs. If a service on this host has FTP (`ip_vs_ftp`), `expire_nodest_conn` stays 0, so a repeated SYN
+    // would get the same server.
     const isSafeToDrop =
       services.every((service) => canTakeOutRefusing(service, desired) || isIdle(service)) &&
       services.some(({ key }) => key.kind === 'address' && isOwnAddress(key.vip)) &&

@@ -82,8 +82,11 @@ export class HealthTransitions {
   }
 }
 
-/** Finds the servers that have got weight 0 because they refuse connections, and those that have their weight back. */
-export function* compareRefusing(
+/**
+ * Finds the servers that have got weight 0 because they refuse connections, and those that have their weight back.
+ * `refusal` is set on a server while it has weight 0 for that cause.
+ */
+export function* findRefusalTransitions(
   before: DesiredState['services'] | undefined,
   after: DesiredState['services'],
   { services }: DesiredState,
@@ -219,6 +222,10 @@ export function describeDrainStart(
   };
 }
 
+/**
+ * Describes the end of a drain. With `isBack`, the server has stayed in the kernel and no longer drains. With `isLate`,
+ * the deadline of the drain has passed.
+ */
 export function describeDrainEnd(
   { service, realServer }: DrainRecord,
   owner: ObjectRef | undefined,

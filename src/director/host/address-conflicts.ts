@@ -134,11 +134,11 @@ export class AddressConflicts {
     this.#awaited = desired.flatMap(({ vip }) =>
       this.#pendingProbes.has(vip) && !this.#heldByOthers.has(vip) ? [vip] : [],
     );
-    const firstBindings = new Set(desired);
+    const bindingsToProbe = new Set(desired);
     const withheld = new Set(desired.filter(({ vip }) => !free.has(vip) && !freed.has(vip)));
     return {
       changes: changes.flatMap((change) => {
-        if (change.type !== 'bindVip' || !firstBindings.has(change.binding)) return change;
+        if (change.type !== 'bindVip' || !bindingsToProbe.has(change.binding)) return change;
         // This is no repair of drift: the VIP was desired in the last reconcile too, but its probe kept it off the
         // host.
         return withheld.has(change.binding) ? [] : { ...change, isRepair: false };
@@ -156,6 +156,7 @@ export class AddressConflicts {
   /** Handles VIPs that have started or stopped being shared with other directors. */
   followSharing({ released, isNewlyShared }: SharedVipChange, nowMs: number): void {
     for (const vip of released) this.#bound.delete(vip);
+    // The reply is backdated, so that the next probe is due after `headStartMs` instead of `recheckMs`.
     const heardMs = nowMs + headStartMs - recheckMs;
     this.#heldByOthers = new Map(
       [...this.#heldByOthers].map(([ip, holder]) => [
@@ -209,7 +210,9 @@ export class AddressConflicts {
       this.#setHeldByOthers(new Map([...this.#heldByOthers].filter(([ip]) => !this.#freed.has(ip))));
   }
 
-  /** Replies are read at each `probeRepeatMs`, and as soon as the time for them is over. */
+  /**
+   * Returns the time until replies are read next: after `probeRepeatMs`, or sooner if a probe reaches `probeTimeoutMs`.
+   */
   #nextStepInMs(nowMs: number): number {
     return this.#awaited
       .map((vip) => (this.#pendingProbes.get(vip)?.sentMs ?? nowMs) + probeTimeoutMs - nowMs)

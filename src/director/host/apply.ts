@@ -90,6 +90,7 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
   const restrictedChanges = findRestrictedServers(changes, observed);
   const dueChanges = selectDue(moveAfterPacketRules(changes, restrictedChanges), gate, nowMs, blocked);
   let hasWrittenRules = !changes.some(({ type }) => type === 'setPacketRules');
+  // A change with `awaitsRules` needs the new iptables rules, because clients would fail without them.
   const isReady = (change: Change): boolean =>
     restrictedChanges.has(change) || 'awaitsRules' in change
       ? hasWrittenRules

@@ -1,7 +1,7 @@
 import type { DesiredState } from '#plan';
 import type { Host } from './host.ts';
 
-/** The kernel updates the counters this often. */
+/** The kernel updates the packet counters of IPVS services this often. */
 const minIntervalMs = 2000;
 /** Reading the counters of thousands of services is expensive, so it is done less often. */
 const msPerService = 2;
@@ -29,6 +29,7 @@ export class ClientMonitor {
     } else if (nowMs - (last?.atMs ?? -Infinity) >= Math.max(minIntervalMs, services.size * msPerService)) {
       let packets = 0n;
       for (const [name, stats] of this.#traffic.observeServiceStats())
+        // A service with `isForProbes` carries only our own health checks.
         if (services.has(name) && services.get(name)?.isForProbes !== true) packets += stats?.packetsIn ?? 0n;
       this.#last = { packets, atMs: nowMs };
       this.#quietReadings = last !== undefined && packets > last.packets ? 0 : this.#quietReadings + 1;

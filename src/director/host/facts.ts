@@ -21,7 +21,11 @@ import {
 } from '#host-network/pure';
 import type { ClusterFacts, DirectorFacts, Uplink } from '#plan';
 
-/** What the director has observed of its host, together with its configuration. */
+/**
+ * What the director has observed of its host, together with its configuration. `knownUplinks` includes the uplinks that
+ * are down, `defaultDevices` are the interfaces of the default route, and `stateRules` says how firewalls treat the
+ * states of conntrack. `hasOtherFirewall` means a firewall that our iptables rules cannot override.
+ */
 export interface FactsInput extends Pick<
   DirectorFacts,
   'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall' | 'stateRules'
@@ -41,6 +45,7 @@ export interface FactsInput extends Pick<
   /** The memory that the kernel keeps free for itself, in pages. */
   readonly reservedPages: number | undefined;
   readonly ftpPorts?: readonly number[] | undefined;
+  /** The hosts with which keepalived holds an election. A removed director stays in this list for a while. */
   readonly vrrpPeers?: readonly IpAddress[] | undefined;
   readonly synchronizesConnections: boolean;
   readonly unavailableSchedulers: readonly string[];

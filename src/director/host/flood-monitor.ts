@@ -12,8 +12,9 @@ const sampleLimits = { entries: 1900, ms: 250 };
 /** Fewer half-open connections than this use negligible memory. */
 const minHalfOpen = 500;
 /**
- * How long the defence stays on after the last sign of a flood. The kernel looks at a random 32nd of its table each second
- * (ip_vs_random_dropentry), so that 1 entry of 300 is left after 180 seconds.
+ * How long `isFlooded`, and with it the kernel's `drop_entry`, stays on after the last sign of a flood. The kernel
+ * looks at a random 32nd of its table each second (ip_vs_random_dropentry), so that 1 entry of 300 is left after 180
+ * seconds.
  */
 const defenceMs = 180_000;
 

@@ -54,6 +54,7 @@ export class HostRules {
     const packetRules = this.#read(isFull);
     const denyingChains = keepIfEqual(last.denyingChains, this.#hostNetwork.netfilter.denyingChains);
     const firewalls = this.#hostNetwork.listFirewalls();
+    // The trait `vips` means that the rules have at least one VIP.
     if (packetRules !== undefined && hasTrait(packetRules, 'vips')) this.#intendedRules ??= packetRules;
     const natTables = keepIfEqual(last.natTables, this.#syncNftables());
     const needsTrackedPeers = this.#hostNetwork.netfilter.needsTrackedPeers;

@@ -30,7 +30,10 @@ export interface HostState extends ObservedState {
   readonly denyingChains: readonly HostChain[];
   /** The iptables firewalls that filter `INPUT`. The object keeps its identity while unchanged. */
   readonly inputFirewalls?: InputFirewalls | undefined;
-  /** What was found of the host's other firewalls. The object keeps its identity while unchanged. */
+  /**
+   * The firewalls in the iptables backend (legacy or nft) that the director does not use. The object keeps its identity
+   * while unchanged.
+   */
   readonly otherFirewalls?: OtherFirewalls | undefined;
   /** The tables with a rule that iptables cannot show. The list keeps its identity while unchanged. */
   readonly unreadableTables?: readonly string[] | undefined;

@@ -45,7 +45,10 @@ export class HostTraffic {
     return this.#options.hostNetwork.routes.hasRoute(ip);
   }
 
-  /** Lists the neighbours that do not reply to ARP or neighbour discovery. */
+  /**
+   * Lists the neighbours that do not reply to ARP or neighbour discovery. With `pending`, it lists only those that the
+   * kernel is still probing.
+   */
   listUnresolved(which?: 'pending'): readonly IpAddress[] {
     return this.#options.hostNetwork.routes.listUnresolved(which);
   }
@@ -78,7 +81,8 @@ export class HostTraffic {
    */
   countRelayedConnections(rules: PacketRules): number {
     const { failover } = this.#options;
-    // The new master serves connections itself if it has their SNAT state.
+    // The SNAT state of the VIPs in `sourceVips` is synchronised, so the new master serves their connections itself.
+    // They count only during the handover.
     const synchronizedVips = new Set(rules.sourceVips);
     const movedPorts = relayedPorts(rules).filter(({ vip }) =>
       synchronizedVips.has(vip) ? failover?.isHandingOver(vip) : failover?.isRelayedByMaster(vip),

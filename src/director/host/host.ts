@@ -179,7 +179,10 @@ export class Host implements HostWriter {
     else this.observe(check);
   }
 
-  /** Completes `observe` for a large table, and updates the connection counts of these services. It yields meanwhile. */
+  /**
+   * Completes `observe` for a large table, and updates the connection counts of these services. It works in batches, so
+   * that the event loop goes on meanwhile.
+   */
   readRealServers(services: readonly string[]): Promise<void> {
     return this.#table.refreshInBatches(services);
   }
@@ -279,7 +282,8 @@ export class Host implements HostWriter {
     const { hostNetwork, failover, repairs } = this.#options;
     if (repairs === undefined || this.#isFirstCheck) return false;
     try {
-      // The guard collects the kernel's reports of deleted addresses, routes and routing rules.
+      // The guard collects the kernel's reports of deleted addresses, routes and routing rules. `routing` is `Likely`
+      // after such a deletion, and `Possible` after events that may have removed routes silently.
       const { addresses, routing } = hostNetwork.routingGuard.poll();
       this.#needsRoutingCheck ||= routing !== 'None';
       if (addresses.length > 0) failover?.restoreAddresses();
@@ -310,7 +314,10 @@ export class Host implements HostWriter {
     return this.#options.repairs?.log ?? noRepairs;
   }
 
-  /** Sets `accept_ra` again on interfaces that were recreated. See `HostSysctls.keepAcceptRa`. */
+  /**
+   * Sets `accept_ra` again on interfaces that were recreated, if the director set it when it turned on IPv6 forwarding.
+   * @param written the sysctls that a director has written on this host
+   */
   keepAcceptRa(written: Iterable<string>): void {
     logRestored(this.#options.logger, this.#sysctls.keepAcceptRa(written, this.#links));
   }
@@ -346,7 +353,10 @@ export class Host implements HostWriter {
     this.#sysctls.recordOriginal(profile);
   }
 
-  /** Tells the packet rules which sysctls a director has changed. See `HostRules.noteSysctls`. */
+  /**
+   * Notes whether it was a director that turned on `net.ipv4.vs.conntrack`, because our nftables rules depend on that.
+   * @param before the values of sysctls before a director first wrote them
+   */
   noteSysctls(before: Readonly<Record<string, string>>): void {
     this.#rules.noteSysctls(before);
   }

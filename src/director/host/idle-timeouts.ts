@@ -5,12 +5,15 @@ import type { IpvsTimeouts } from '#ipvs';
 const kernelTimeouts = { tcp: 900, tcpFin: 120, udp: 300 } as const;
 
 /**
- * Behind kube-proxy, an idle connection lives for a day, so applications rely on TCP's keep-alive. Linux sends the first
- * after 7,200 s, and the ninth 600 s later.
+ * The default timeout of idle TCP connections in a cluster. Behind kube-proxy, an idle connection lives for a day, so
+ * applications rely on TCP's keep-alive. Linux sends the first probe after 7,200 s, and the ninth 600 s later.
  */
 const clusterTcpSeconds = 8000;
 
-/** Returns the timeouts to keep. A cluster's default replaces only the kernel's, and not one that an administrator set. */
+/**
+ * Returns the IPVS timeouts that the host should have. In a cluster, `clusterTcpSeconds` replaces the kernel's default
+ * for TCP, but not a value that an administrator has set.
+ */
 export function desiredTimeouts(
   { tcpSeconds, tcpFinSeconds, udpSeconds }: DirectorConfiguration['timeouts'],
   current: IpvsTimeouts,

@@ -107,7 +107,7 @@ export class KernelTable {
     return this.#table;
   }
 
-  /** How many times owned services were found missing. */
+  /** How many times services that this director owns were found missing from the kernel. */
   get losses(): number {
     return this.#losses;
   }
@@ -252,7 +252,7 @@ export class KernelTable {
 
   /**
    * Updates the connection counts of many services, and yields to the event loop in between. After an outage, thousands
-   * of real servers may be draining. It also completes a `load`.
+   * of real servers may be draining. It also reads the real servers that a `load` of a large table has left out.
    */
   async refreshInBatches(serviceKeys: Iterable<string>): Promise<void> {
     let read = 0;
@@ -306,7 +306,10 @@ export class KernelTable {
     return outcomes;
   }
 
-  /** Whether the fingerprint after this operation cannot be computed, because the service is persistent. */
+  /**
+   * Whether the operation concerns a persistent service. The fingerprint after it then cannot be computed, and must be
+   * read.
+   */
   #isPersistent(operation: IpvsOperation): boolean {
     const flags = this.#table.get(formatVirtualServiceKey(operation.service))?.config.flags ?? 0;
     const desired = 'config' in operation && 'flags' in operation.config ? operation.config.flags : 0;

@@ -71,7 +71,8 @@ export class MaintenanceMonitor {
       return !isForProbes && !isOnNode && !this.#isHeldElsewhere(key, desired);
     });
     // This is checked before counting, so that the count includes every connection accepted until the weights reached
-    // 0. The ledger lists all services by the end of the first round.
+    // 0. The ledger lists all services by the end of the first round. After VIPs have moved away, their newest
+    // connections must also have been sent to the new master.
     const isQuiesced =
       last !== undefined &&
       areQuiesced(this.#host.state.table, keys) &&

@@ -31,7 +31,7 @@ export class NodePathReconciler {
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
   keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
-    // The guard creates the paths again when another program deletes their routes.
+    // `routingGuard` repeats this call when another program deletes the routes of the paths.
     this.#hostNetwork.routingGuard.keep('nodePaths', paths && (() => this.#create(paths)));
     if (paths === undefined || (paths === this.#created?.paths && links === this.#created.links)) return true;
     this.#created = { paths, links };

@@ -25,6 +25,7 @@ type ServerAddition = Extract<IpvsOperation, { realServer: unknown; config: unkn
 const bindingMs = 50;
 /** One reconcile handles at most this many connections, because it waits for them. */
 const maxPerReconcile = 5000;
+/** The most connections that wait for a reconcile. Further ones are not bound. */
 const maxWaiting = 100_000;
 
 const groupByVip = memoize((marks: Allocations['marks']) =>
@@ -49,8 +50,9 @@ export class OrphanedConnections {
   }
 
   /**
-   * Adds the missing servers of inherited connections, and binds the connections to them. Call it before a reconcile
-   * plans.
+   * Adds the missing servers of the connections that this director has taken over with a VIP, and binds the connections
+   * to them. Call it before a reconcile plans.
+   * @param marks the allocated firewall marks, each with its VIP and ports
    */
   async adopt(marks = this.#marks): Promise<void> {
     this.#marks = marks;

@@ -24,6 +24,7 @@ export class ProcTableReader {
     return this.#fingerprint === undefined ? undefined : this.#last;
   }
 
+  /** Reads the file and returns its fingerprint: a checksum of the IPVS table that ignores the connection counts. */
   readFingerprint(): string | undefined {
     return this.#fingerprintOf(this.read());
   }

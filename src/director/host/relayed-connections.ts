@@ -4,6 +4,7 @@ import type { ConntrackTable } from '#host-network';
 /** The pause after a scan, as a multiple of its duration. The scans thus take at most a fifth of a core. */
 const pauseFactor = 4;
 
+/** A port range of a VIP that has moved to another director. */
 export interface MovedPort {
   readonly vip: IpAddress;
   readonly port: number;

@@ -1,7 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The memory that the kernel keeps free for itself, in pages. */
+/**
+ * Reads how much memory the kernel keeps free for itself (`vm.min_free_kbytes`), in pages. The director sets
+ * `amemthresh` from it, the free memory below which IPVS begins to defend itself against floods.
+ */
 export class ReservedPages {
   readonly #procRoot: string;
   #pageKiB: number | undefined;
@@ -10,7 +13,10 @@ export class ReservedPages {
     this.#procRoot = procRoot;
   }
 
-  /** Undefined if the page size is unknown: with too many pages, IPVS would drop connections while memory is free. */
+  /**
+   * Returns undefined if the page size is unknown. A guess could give too high a threshold, and IPVS would then drop
+   * connections while memory is free.
+   */
   read(): number | undefined {
     try {
       // Kernels for arm64 may have pages of 16 or 64 KiB. The first mapping is the program, which has no huge pages.

@@ -4,25 +4,27 @@ import type { HostNetwork } from '#host-network';
 import type { KernelTable } from './kernel-table.ts';
 
 /**
- * Replies are dropped for this long after services were found missing, which is longer than a packet waits in the
- * queue.
+ * The host's replies are dropped for this long after services were found missing from the IPVS table, which is longer
+ * than a packet waits in the NFQUEUE.
  */
 const dropAfterLossMs = 1000;
 /**
- * Long enough to repair thousands of services on a busy host. The limit is needed because a service that a user has
- * deleted in the meantime never comes back.
+ * The longest time for which replies are dropped while missing services are being restored. It is long enough to repair
+ * thousands of services on a busy host. The limit is needed because a service that a user has deleted in the meantime
+ * never comes back.
  */
 const maxRepairMs = 30_000;
 
 /**
- * Gives NFQUEUE verdicts on the host's own replies, such as TCP resets, from the ports of our services. They are dropped
- * while services are missing, and for a moment after their repair or a takeover, so that the client retransmits and finds
- * its connection.
+ * Gives NFQUEUE verdicts on the host's own replies, such as TCP resets, from the ports of our services. They are
+ * dropped while services are missing from the IPVS table, for example because another program has flushed it, and for a
+ * moment after their repair or a takeover. The client then retransmits and finds its connection.
  */
 export class ResetFilter {
   readonly #hostNetwork: Pick<HostNetwork, 'issueVerdicts'>;
   readonly #table: KernelTable;
   readonly #failover: Pick<Failover, 'createReplyFilter'> | undefined;
+  /** The last value of `KernelTable.losses`, which counts how often our services were found missing. */
   #lossesSeen = 0;
   #lostMs = Number.NEGATIVE_INFINITY;
   #dropsUntilMs = 0;

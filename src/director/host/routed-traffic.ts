@@ -18,13 +18,17 @@ export class RoutedTraffic {
     string,
     { readonly packets: bigint; readonly sinceMs: number; readonly firstMs: number }
   >();
+  /**
+   * The last count that `hasNewClients` got, when its first call was (`firstMs`), and when the count last grew
+   * (`grownMs`).
+   */
   #handshakes: { readonly count: number; readonly firstMs: number; readonly grownMs: number } | undefined;
 
   /**
-   * Must be called once a second.
+   * Compares the packet counts with those of the last call. Must be called once a second.
    * @param services the services with withdrawn VIPs
-   * @returns `quiet`: the services that have received no packet for `quietMs`. `isStillRoutedHere`: whether another service
-   * still receives packets, although routers have had that long to converge.
+   * @returns `quiet`: the services that have received no packet for `quietMs`. `isStillRoutedHere`: whether any other
+   * of them still receives packets, although routers have had that long to converge.
    */
   check(
     services: readonly string[],

@@ -31,6 +31,9 @@ export class SchedulerCatalogue {
     return schedulerNames.filter((name) => !this.#has(name));
   }
 
+  /**
+   * Makes the next `listUnavailable` probe the missing schedulers that are in use again. Call it at each full check.
+   */
   forgetUnavailable(): void {
     for (const name of this.#inUse) this.#forgetIfUnavailable(name);
   }

@@ -4,7 +4,10 @@ import { warnOfSettings, type SettingFacts } from '#failover';
 import { nodePathAddress, nodePathDevices, type ObservedAddress } from '#host-network';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
-/** Returns the settings that do not take effect as they are written. */
+/**
+ * Returns a warning for each failover setting that does not take effect as it is written. Without `facts` about the
+ * host, it finds only what is wrong on every host.
+ */
 export function findSettingProblems(
   { failover }: DirectorConfiguration,
   facts?: SettingFacts,
@@ -14,8 +17,8 @@ export function findSettingProblems(
 }
 
 /**
- * Warns if another program has put an address on the director's own macvlan devices. A network manager that runs DHCP
- * on them also routes through them, which fails because ARP is off there.
+ * Warns if another program has put an address on the director's own macvlan devices, `lvs-in` and `lvs-out`. A network
+ * manager that runs DHCP on them also routes through them, which fails because ARP is off there.
  */
 function findManagedDevices(addresses: readonly ObservedAddress[]): readonly ProblemStatus[] {
   return Object.values(nodePathDevices).flatMap((name) => {

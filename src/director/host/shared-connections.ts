@@ -4,6 +4,7 @@ import { vipsByMark, type DesiredState } from '#plan';
 import type { Host } from './host.ts';
 import type { FailoverState } from '#failover';
 
+/** The state of failover, with the count of connections to the VIPs that directors share by VRRP. */
 export interface SharingState extends FailoverState {
   /** The number of known active connections to shared VIPs, or undefined if no other director shares them. */
   readonly knownConnections: number | undefined;
@@ -28,13 +29,15 @@ export class SharedConnections {
    * Returns the count, which is renewed every `countMs`, or undefined without shared VIPs.
    * @param vips the VIPs that move between directors by VRRP
    */
-  check(vips: ReadonlySet<IpAddress>, desired: DesiredState, nowMs: number): number | undefined {
+  countShared(vips: ReadonlySet<IpAddress>, desired: DesiredState, nowMs: number): number | undefined {
     if (vips.size === 0) {
       this.#count = undefined;
       this.#countedMs = Number.NEGATIVE_INFINITY;
     } else if (nowMs - this.#countedMs >= countMs) {
       this.#countedMs = nowMs;
+      // A service for networks has no VIP, and a placeholder address (0.0.0.0 or ::) stands in for one.
       const names = this.#listServices(desired, (vip) => vips.has(vip) || isPlaceholderVip(vip));
+      // With `Recent`, an earlier reading of a large table may be reused.
       const { active } = this.#host.traffic.countConnections(names, 'Recent');
       const last = this.#count ?? Number.NaN;
       if (!(Math.abs(active - last) <= minChangeShare * Math.max(active, last))) this.#count = active;

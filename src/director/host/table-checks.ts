@@ -1,7 +1,10 @@
 import type { DirectorConfiguration } from '#api';
 import type { KernelTable } from './kernel-table.ts';
 
-/** Comparing this many real servers each second, and all their fields in `sweepSeconds`, takes about 5 % of a core. */
+/**
+ * A drift check compares the cached table with /proc/net/ip_vs, and a sweep compares all its fields with the kernel. A
+ * drift check of this many real servers each second, and a sweep of them in `sweepSeconds`, take about 5 % of a core.
+ */
 const serversPerSecond = 10_000;
 const sweepSeconds = 30;
 
@@ -26,7 +29,10 @@ export class TableChecks {
     this.#intervals = intervals;
   }
 
-  /** Whether the next check is due to read /proc/net/ip_vs. */
+  /**
+   * Whether the next check is due to read /proc/net/ip_vs.
+   * @param isFull whether it is time for a full check, which starts a sweep
+   */
   isReadingDue(isFull: boolean): boolean {
     const seconds = (this.#skippedChecks + 1) * this.#intervals.driftCheckSeconds;
     return this.#isSweepDue(isFull) || seconds >= secondsBetweenReadings(this.#scale);
@@ -46,6 +52,7 @@ export class TableChecks {
     // is due.
     const seconds = Math.max(fullCheckSeconds, table.isLarge ? this.#scale * sweepSeconds : 0);
     const checks = Math.max(1, Math.floor(seconds / driftCheckSeconds) - 1);
+    // `unswept` is the number of services that the current sweep has not compared yet.
     return (table.unswept > 0 && table.sweepPart(Math.ceil(table.table.size / checks))) || hasChanged;
   }
 

@@ -265,6 +265,7 @@ function watchHost(
     cancel = timers.after(queuePollMs, poll);
     // An error is ignored here, because the reconcile makes the same check less often, and reports it.
     attempt(() => host.failover?.watchForTakeover());
+    // Restores the shared VIPs, routes and routing rules that were deleted. Any other lost VIP needs a reconcile.
     const hasLostVip = host.restoreLosses(false);
     if (host.resets.filterQueued(clock.monotonicMs(), health.canDropReset) || hasLostVip)
       agent.wake('kernel event');
@@ -317,6 +318,7 @@ function openWeights(
   peers: Peers,
   listeners: { readonly onWeights: () => void; readonly onBasisChange: () => void },
 ): DirectorWeights | undefined {
+  // Only a standalone director computes weights. In a cluster, the controller does.
   if (options.isStandalone !== true) return undefined;
   const running = { ...listeners, timers: options.timers, peers: options.configuration.failover && peers };
   return new DirectorWeights({ ...options, running });
@@ -358,6 +360,10 @@ function openConnectionSearch(
   };
 }
 
+/**
+ * Creates the watch that samples client traffic for evidence. Its follower only gives it the result of the last
+ * reconcile.
+ */
 function openEvidenceWatch(
   { configuration, clock, timers, logger, libc = loadLibc() }: ActiveDirectorOptions,
   parts: {
@@ -388,6 +394,10 @@ function openEvidenceWatch(
   return { evidence, follower: { follow } };
 }
 
+/**
+ * Returns the followers that look after the host: they delete conntrack entries that have missed their SNAT, retry
+ * failed writes of state files, and warn of service ports that the host uses too.
+ */
 function createHostFollowers(host: Host, { clock, stateDirectory }: ActiveDirectorOptions): Follower[] {
   return [
     new UntranslatedFlows(host.conntrack, clock),

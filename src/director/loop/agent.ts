@@ -215,6 +215,7 @@ export class DirectorAgent {
     this.#followWallClock();
     if (isFull) {
       this.#keepTimeouts();
+      // Reminds Ethernet switches of the MAC address through which this director's pods are reached.
       host.announceNodePath();
     }
     // Adds the missing real servers of connections that were synchronised from another director.
@@ -222,7 +223,9 @@ export class DirectorAgent {
     if (!isDriftCheck) return;
     host.conflicts.check(clock.monotonicMs());
     host.checkForFlood(clock.monotonicMs());
+    // Keeps the host's own address ahead of the VIPs on its interface, or the kubelet could take a VIP for the node's.
     host.keepOwnAddressFirst();
+    // Restores the shared VIPs, routes and routing rules that another program has deleted.
     host.restoreLosses(true);
     host.keepAcceptRa(Object.keys(this.#ledger.current.sysctlsBefore));
     const repairedServices = await this.#planner.resync();

@@ -66,6 +66,10 @@ export class BgpFollower implements Follower {
     return this.#speaker.state;
   }
 
+  /**
+   * Takes the result of a reconcile. `announcingPools` also cover the VIPs that are still served after leaving their
+   * pool.
+   */
   follow({ view, announcingPools: addressPools, declared, host }: Reconciled): FollowerReport {
     const { bgpPeers: peers = noPeers } = view.resources;
     const isConfigured =
@@ -91,6 +95,7 @@ export class BgpFollower implements Follower {
     return this.#speaker.close();
   }
 
+  /** Returns the labels of this node or host, by which a BGPPeer selects its directors. */
   #readLabels({ cluster }: DesiredView): Readonly<Record<string, string>> {
     if (cluster === undefined) return standaloneLabels(hostname());
     const { nodes = {}, peers = [] } = cluster.facts;

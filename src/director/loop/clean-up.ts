@@ -103,6 +103,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
       await bird.stop().catch((error: unknown) => failures.push(String(error)));
     for (const ip of host.endFailover(options, keepsServing ? 'OtherProgram' : 'None'))
       report(`keep ${ip} on lo for a minute: start the program that adds it now`);
+    // With no routers, this removes our nftables rules for the source port of BFD packets.
     if (!keepsServing) host.keepBfdPorts([]);
     if (!keepsServing) removeRouting(options);
     if (!keepsServing) host.releaseVips(vips).forEach(noteFailure);

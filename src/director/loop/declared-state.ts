@@ -196,7 +196,11 @@ export class DeclaredState {
     });
   }
 
-  /** Plans the services of the objects, and adds those that this director's probes need. */
+  /**
+   * Plans the services of the objects, and adds what this director needs for probes through a VIP: for each such DR or
+   * TUN server, a firewall-mark service that has only this server.
+   * @param resync the VirtualServices to plan again although they have not changed
+   */
   async #plan(input: PlanInput, resync?: readonly string[]): Promise<DesiredState> {
     const planned = await new EventLoopYield(this.#options.clock).run(
       planServices({ ...input, resync }, this.#caches),
@@ -206,6 +210,7 @@ export class DeclaredState {
     return state;
   }
 
+  /** Collects the facts: all that the plan must know of this host and its cluster, besides the objects. */
   #readFacts(view: DesiredView, { virtualServices }: KeyedResources, ledger: Ledger): DirectorFacts {
     const { host, configuration } = this.#options;
     const { state, failover } = host;

@@ -128,6 +128,7 @@ export class FailoverFollower implements Follower {
       routedVips: caches.memo(selectRoutedVips, desired.vips, {}),
       isDrained: maintenance !== undefined,
       uplinks: host.uplinkHistory.uplinks,
+      // For each service, whether this director has a working real server for it.
       services: this.#failover.isInUse
         ? listServiceReach(declared, health.memory, rules, caches, unrouted)
         : [],
@@ -151,7 +152,7 @@ export class FailoverFollower implements Follower {
     const vips = new Set(
       failoverState?.isAlone === false ? failoverState.groups.flatMap((group) => group.vips) : [],
     );
-    const knownConnections = this.#connections.check(vips, desired, nowMs);
+    const knownConnections = this.#connections.countShared(vips, desired, nowMs);
     const state = failoverState && { ...failoverState, knownConnections };
     const before = this.#state;
     if (isEqualJson(toComparable(state), toComparable(before))) return;
@@ -192,6 +193,7 @@ export class FailoverFollower implements Follower {
  * continue them.
  */
 function listRelayed(desired: DesiredState): readonly string[] {
+  // A VIP that is listed with port 0 has only its ICMP errors relayed, and no connections.
   const vips = new Set(desired.packetRules.routed?.flatMap(({ vip, endPort }) => (endPort > 0 ? vip : [])));
   return [...desired.services].flatMap(([name, service]) =>
     hasOnlyVips(service.key, desired, (vip) => vips.has(vip)) && !isServedAnywhere(service, desired)
@@ -201,8 +203,8 @@ function listRelayed(desired: DesiredState): readonly string[] {
 }
 
 /**
- * The relay needs a record of this director's connections. These are the reasons why it is still in ipsets, by the
- * place of the record.
+ * The relay needs a record of this director's connections, which belongs in nftables. These are the reasons why it is
+ * in ipsets instead (`Ipsets`), or in both places (`Both`).
  */
 const ipsetCauses = {
   Ipsets: 'This kernel cannot record connections in nftables',

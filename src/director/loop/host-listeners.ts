@@ -24,6 +24,7 @@ export class HostListeners implements Follower {
   #problems: readonly ProblemStatus[] = [];
 
   follow({ declared, plan, isFull }: Reconciled): FollowerReport {
+    // /proc is searched again only in a full reconcile, or if an IPVS service itself has changed.
     if (
       isFull ||
       plan.changes.some((change) => change.type === 'ipvs' && !('realServer' in change.operation))

@@ -33,7 +33,7 @@ export type WriteResult = Pick<ReconcileResult, 'result' | 'failures' | 'conflic
  */
 export class KernelWriter {
   readonly #options: KernelWriterOptions;
-  readonly #gate = new RetryGate();
+  readonly #retryGate = new RetryGate();
   readonly #conflictingWriter: ConflictingWriterMonitor;
   readonly #releases: VipReleases;
   #failures = new Map<string, ChangeFailure>();
@@ -76,10 +76,11 @@ export class KernelWriter {
       uncontested.wakeAtMs ?? Infinity,
       clock.monotonicMs() + Math.min(wakeAfterMs, drainsInMs),
     );
+    // Creates the macvlan interfaces through which pods on directors are reached.
     host.keepNodePaths(desired.nodePaths);
     const result = await applyChanges(changes, {
       host,
-      gate: this.#gate,
+      gate: this.#retryGate,
       nowMs: clock.monotonicMs(),
       desired,
       observed: host.state,
@@ -98,7 +99,8 @@ export class KernelWriter {
     this.#conflictingWriter.record(applied, clock.monotonicMs());
     this.#options.host.conflicts.record(applied);
     this.#failures = this.#collectFailures(plan, result);
-    // A ramp can edit weights each second for hours.
+    // A round in which only ramps have changed weights is logged at debug level, because a ramp can edit weights each
+    // second for hours.
     const isRoutine =
       isRampStep && applied.every((change) => change.type === 'ipvs' && change.reason === 'Changed');
     if (applied.length > 0)

@@ -40,6 +40,7 @@ export function openScripts(
   }).value;
   const isCurrent =
     failover?.isRunning === true && (lastStatus === undefined || lastStatus.pid === memory?.pid);
+  // The callback runs when the scripts of another director have changed its VRRP priority.
   failover?.onPriorities(wake);
   return new DirectorScripts(configuration, {
     ...options,
@@ -48,6 +49,7 @@ export function openScripts(
     routing: virtualRouting && new VirtualRouting(virtualRouting, options, wake),
     saveMemory: (next) => file.write(next, pid),
     onChange: wake,
+    // While keepalived runs on, a restart of the director moves no VIP, so the hooks for `Stop` can wait.
     onStop: (runs) => deliverStopHooks({ runs, stateDirectory, pid, canWait: failover?.isRunning === true }),
   });
 }

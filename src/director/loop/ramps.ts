@@ -85,7 +85,8 @@ export class Ramps implements RampStage {
     const { services } = desired;
     const edited = listEdits(this.#input, services).map(({ key }) => key);
     const keys = new Set(edited.filter((key) => this.#noteEdit(key, services.get(key))));
-    // The drift check may come a little early.
+    // A step may run a little before it is due, because the director's drift check, which starts a reconcile each
+    // second, may come early.
     if (nowMs >= this.#stepAtMs - stepMs / 10)
       for (const key of this.#beginStep(services, nowMs)) keys.add(key);
     for (const [index, key] of [...keys].entries()) {
@@ -161,6 +162,7 @@ export class Ramps implements RampStage {
         ? new Damper(this.#input?.has(key) === true ? undefined : this.#weightsBefore(key))
         : new Ramp(this.#weightsBefore(key), connectionRateOf(observed), nowMs));
     const settings: RampSettings = {
+      // How long the kernel goes on counting a closed connection.
       countedMs:
         1000 *
         (countUdpPorts(base.key, allocations.marks) > 0 ? this.#host.readTimeouts().udp : timeWaitSeconds),

@@ -164,6 +164,7 @@ export class ReconcilePlanner {
     if (check.isFull) this.#declared.checkFully();
     const view = source.current();
     const announcingPools = this.#declared.listAnnouncingPools(view, ledger);
+    // `sharing` says which VIPs have started or stopped being shared with other directors.
     const sharing = host.failover?.vips.follow({
       directors: view.cluster && (view.cluster.facts.peers ?? noDirectors),
       addressPools: announcingPools,
@@ -283,6 +284,8 @@ export class ReconcilePlanner {
     const isInMaintenance = maintenance !== undefined || ledger.maintenance !== undefined;
     const evaluated = health.evaluate(
       declared,
+      // The zero weights of maintenance are hidden from the health checks, because a server's first check state is
+      // derived from its weight.
       isInMaintenance ? tableForHealth(table, declared, ledger) : table,
       this.#uplinks.areAllDown(links, this.#declared.uplinks),
       this.#caches,

@@ -58,7 +58,8 @@ export class ResultPublisher {
     // field.
     const parts = [rest, host, [...failures.values()]];
     const isSame = parts.every((part, at) => isSameInputs(this.#lastInputs[at] ?? {}, part));
-    // A full check always publishes, which also repeats the writes that have failed.
+    // A full check, which periodically reads the whole host, always publishes. That also repeats the writes that have
+    // failed.
     if (isSame && !reconciled.isFull && result.applied.length === 0) return;
     this.#lastInputs = parts;
     this.#save(reconciled, outcome);
@@ -101,6 +102,8 @@ export class ResultPublisher {
     const sharedPools = (view.cluster?.facts.peers?.length ?? 0) > 1 ? addressPools : [];
     const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
+    // With `DropsUnknown`, the host's firewall drops every connection that began on another host, because conntrack
+    // counts it as INVALID.
     const dropsMovedConnections =
       host.failover?.synchronizesConnections === true &&
       desired.sysctls.has(conntrackPath) &&

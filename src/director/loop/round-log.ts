@@ -6,7 +6,9 @@ import type { WriteResult } from './kernel-writer.ts';
 import type { PlannedReconcile } from './reconcile-planner.ts';
 
 /**
- * Why a round runs. A `deadline` is a timer of a drain, a ramp, a retry, or a health state that is held for a while.
+ * Why a round runs. A `deadline` is a timer of a drain, a ramp, a retry, or a health state that is held for a while. A
+ * `drift check` looks cheaply for changes by other programs, and a `full check` reads everything from the host. A
+ * `follow-up` runs because the round before has asked for another.
  */
 export type RoundCause =
   | 'objects'

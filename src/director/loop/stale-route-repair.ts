@@ -20,7 +20,7 @@ const resolutionMs = 3000;
  * keyed by `formatEntry`.
  */
 export class StaleRouteRepair {
-  /** When the next servers leave or return, in monotonic time. */
+  /** When the next servers are deleted from the kernel or added again, in monotonic time. */
   dueAtMs: number | undefined;
   readonly #host: Host;
   readonly #clock: Clock;
@@ -33,6 +33,7 @@ export class StaleRouteRepair {
   /** When each VIP was last not on this host. An ARP request for it is normal then, and no sign of a broken route. */
   readonly #absentAtMs = new Map<IpAddress, number>();
   readonly #toRepair = new Set<string>();
+  /** The servers that are deleted from the kernel at the moment, and return at `dueAtMs`. */
   #deleted: readonly string[] = [];
   #table: IpvsTable | undefined;
 
@@ -91,6 +92,10 @@ export class StaleRouteRepair {
     this.dueAtMs = this.#deleted.length === 0 ? undefined : this.#clock.monotonicMs() + expiryMs;
   }
 
+  /**
+   * Queues the suspect servers for repair if the host is looking for one of their VIPs by ARP, which shows a broken
+   * route.
+   */
   #findBrokenRoutes(desired: DesiredState): void {
     const { traffic, conflicts, failover } = this.#host;
     const nowMs = this.#clock.monotonicMs();

@@ -5,10 +5,12 @@ import { readConntrack } from '#runtime';
 import type { Follower, FollowerReport, Reconciled } from './follower.ts';
 
 /**
- * The pause between two searches. The kernel searches its whole conntrack table, so a large one is searched less often.
+ * The pause between two searches for untranslated conntrack entries: `perEntry` for each entry of the table, and at
+ * least `min`. The kernel searches its whole conntrack table, so a large one is searched less often.
  */
 const pauseMs = { min: 1000, perEntry: 0.05 };
 
+/** Whether a change may supply an SNAT rule or a service that was missing. */
 const mayAddSourceNat = (change: Change): boolean =>
   change.type === 'setPacketRules' ||
   (change.type === 'ipvs' && change.operation.type === 'addVirtualService');

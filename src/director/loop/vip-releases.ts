@@ -4,9 +4,9 @@ import { isInPool } from '#failover';
 import { maxEditMs, type Change, type DesiredState } from '#plan';
 
 /**
- * Keeps a shared VIP for a moment after its last service has gone, in case another service takes it over. Getting it
- * back would take seconds and a new VRRP election. Clients are refused meanwhile, so an address that has left all pools
- * is released at once.
+ * Keeps a VIP that directors share by VRRP for a moment after its last service has gone, in case another service takes
+ * it over. Getting it back would take seconds and a new VRRP election. Clients are refused meanwhile, so an address
+ * that has left all pools is released at once.
  */
 export class VipReleases {
   readonly #isShared: (vip: IpAddress) => boolean;

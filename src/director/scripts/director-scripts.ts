@@ -13,7 +13,11 @@ import type { VirtualRouting } from './virtual-routing.ts';
 type Settings = Pick<DirectorConfiguration, 'scripts' | 'hooks' | 'trackedScripts'>;
 
 interface DirectorScriptsOptions extends TrackingOptions {
+  /** Maintains the routes and policy rules that belong to the VIPs which this host holds. */
   readonly routing?: VirtualRouting | undefined;
+  /**
+   * Stores which events the hooks have handled and the results of tracked scripts, so that a restart repeats no hook.
+   */
   readonly saveMemory: (memory: ScriptMemory) => void;
   /** Gets the `Stop` hooks, if there are any. */
   readonly onStop: (runs: readonly HookRun[]) => Promise<void>;
@@ -41,6 +45,7 @@ export class DirectorScripts {
   readonly #runner: HookRunner;
   readonly #instanceHooks: HookStates;
   readonly #serviceHooks: HookStates;
+  /** The last known state of each VRRP instance, by virtual router ID. */
   readonly #groups = new Map<number, VrrpView['groups'][number]>();
   #lastCompared: { readonly declared: DesiredState; readonly health: HealthMemory } | undefined;
   #examinedMs = Number.NEGATIVE_INFINITY;

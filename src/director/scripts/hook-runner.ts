@@ -148,6 +148,7 @@ export class HookRunner {
 
 /** Completes a sentence about a script. @returns undefined if it has succeeded */
 export function describeFailure(result: ScriptResult): string | undefined {
+  // `refused` means that the script was not started.
   if (result.kind === 'refused') return result.why;
   if (result.kind === 'killed') return `was ended by ${result.signal}`;
   return result.status === 0 ? undefined : `exited with status ${result.status}`;

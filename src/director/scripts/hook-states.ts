@@ -22,7 +22,7 @@ export class HookStates {
   readonly #states = new Map<string, SubjectState>();
   readonly #failures = new Map<string, string>();
 
-  /** @param earlier the events and successful hooks that the previous director process has saved */
+  /** @param savedStates the events and successful hooks that the previous director process has saved */
   constructor(
     hooks: readonly HookSpec[],
     scripts: ReadonlyMap<string, ScriptSpec>,
@@ -58,6 +58,7 @@ export class HookStates {
       }
       const savedState = before === undefined ? this.#savedStates[name] : undefined;
       const done = savedState?.event === event ? [...savedState.done] : [];
+      // The first state of a subject runs its hooks only with `runsAtStart`. Every later change does.
       const due = before !== undefined || runsAtStart ? this.listRuns(subject) : [];
       const runs = due.filter(({ script }) => !done.includes(script.name));
       this.#states.set(name, { subject, runs, done });

@@ -12,7 +12,8 @@ export type RoutingEntry = string;
 const protocol = '18';
 
 /**
- * Returns the interface of each address on a link of this host.
+ * Returns the interface of each of this host's addresses that is announced to neighbours, which excludes `lo` and
+ * `lvs0`.
  * @param before the last result. While keepalived restarts, the director parks a VIP on `lo` (`withdrawnVipDevice`),
  * and the VIP then keeps its earlier interface in the result.
  */
@@ -33,8 +34,9 @@ export function locateAddresses(
 /**
  * Lists the routes and rules that this host should have for the VIPs that it holds. Routes to subnets come first,
  * because the gateways of other routes are in them.
+ * @param devices the result of `locateAddresses`
  */
-export function computeEntries(
+export function computeRoutingEntries(
   specs: readonly VirtualRoutingSpec[],
   devices: ReadonlyMap<IpAddress, string>,
   addresses: readonly ObservedAddress[],
@@ -55,7 +57,7 @@ export function computeEntries(
     if (!subnets.has(route) && !addresses.some(isConnected)) subnets.set(route, { subnet, vip });
   }
   // A route through one of these subnets names the VIP as its source. The kernel would otherwise prefer any address
-  // that has a subnet, which the VIP has not.
+  // that is configured with a subnet, whereas the VIP is bound as a single address.
   const withSource = (route: string): string => {
     const gateway = tryParseIpAddress(/\bvia +(\S+)/.exec(route)?.[1] ?? '');
     const source = gateway && [...subnets.values()].find(({ subnet }) => isInCidr(gateway, subnet))?.vip;
@@ -73,7 +75,7 @@ export function computeEntries(
 /**
  * Returns the arguments of ip(8). Adding an entry that already exists fails with EEXIST, so it is never added twice.
  */
-export function listArguments(action: 'add' | 'del', entry: RoutingEntry): readonly string[] {
+export function listIpArguments(action: 'add' | 'del', entry: RoutingEntry): readonly string[] {
   const [kind, ...words] = entry.trim().split(/ +/);
   // The next hops of a multipath route must come last.
   const wordsWithProtocol = words.some((word) => /^proto(?:col)?$/.test(word))

@@ -4,7 +4,10 @@ import { describeFailure, type ScriptOptions } from './hook-runner.ts';
 import type { ScriptMemory } from './script-memory.ts';
 
 export interface TrackingOptions extends ScriptOptions {
-  /** The results that the previous director process has saved, if keepalived has run ever since. */
+  /**
+   * The results that the previous director process has saved, if keepalived has run ever since. Each says how a script
+   * has failed, or is null if it passes.
+   */
   readonly memory?: ScriptMemory | undefined;
   /**
    * Whether this host had VIPs before the director started. If so, it does not lose them merely because a script has no
@@ -49,7 +52,10 @@ export class TrackedScript {
     return this.#isPassing === undefined && !this.#options.hadVipsAtStart;
   }
 
-  /** Its entry of `ScriptMemory.results`, once it has one. */
+  /**
+   * Its entry for `ScriptMemory.results`, once it has a result: the script's name, and how it has failed or null if it
+   * passes.
+   */
   get results(): readonly (readonly [string, string | null])[] {
     return this.#isPassing === undefined ? [] : [[this.spec.script, this.#isPassing ? null : this.#cause]];
   }

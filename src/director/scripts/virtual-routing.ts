@@ -5,7 +5,12 @@ import { isSameList, type IpAddress, type Logger } from '#base';
 import { openRoutingWatch, runCommand, startCommand, type ObservedAddress } from '#host-network';
 import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 import type { ScriptOptions } from './hook-runner.ts';
-import { computeEntries, listArguments, locateAddresses, type RoutingEntry } from './routing-entries.ts';
+import {
+  computeRoutingEntries,
+  listIpArguments,
+  locateAddresses,
+  type RoutingEntry,
+} from './routing-entries.ts';
 
 interface RoutingFileOptions {
   readonly stateDirectory: string;
@@ -42,7 +47,7 @@ export function readRouting(
  */
 export function removeRouting(options: RoutingFileOptions): void {
   const entries = readRouting(options, true);
-  for (const entry of entries.toReversed()) runCommand('ip', listArguments('del', entry));
+  for (const entry of entries.toReversed()) runCommand('ip', listIpArguments('del', entry));
   if (entries.length > 0) rmSync(join(options.stateDirectory, routingFile), { force: true });
 }
 
@@ -72,7 +77,10 @@ export class VirtualRouting {
   /** The entries whose removal has failed. */
   #leftovers: readonly RoutingEntry[] = [];
 
-  /** @param onChange called when entries have moved, or `failures` has changed */
+  /**
+   * @param onChange called when routes or rules have been added or removed for a change of the addresses, or `failures`
+   * has changed
+   */
   constructor(
     specs: readonly VirtualRoutingSpec[],
     options: ScriptOptions & RoutingFileOptions,
@@ -126,7 +134,7 @@ export class VirtualRouting {
       this.#mayHaveDrifted = true;
       this.#addresses = addresses;
       this.#devices = locateAddresses(addresses, this.#devices);
-      this.#desired = computeEntries(this.#specs, this.#devices, addresses);
+      this.#desired = computeRoutingEntries(this.#specs, this.#devices, addresses);
     } catch (error) {
       // The reconcile loop reads them too, and reports an error that lasts.
       this.#options.logger.debug('the addresses of this host could not be read', { error });
@@ -145,7 +153,7 @@ export class VirtualRouting {
     this.#mayHaveDrifted ||= failures.size > 0;
     const added: RoutingEntry[] = [];
     for (const entry of desired) {
-      const { status, stderr } = await startCommand('ip', listArguments('add', entry));
+      const { status, stderr } = await startCommand('ip', listIpArguments('add', entry));
       const [cause] = status === undefined ? ['ip is not installed'] : stderr.split(/\.?\n/);
       if (status === 0) added.push(entry);
       else if (!stderr.includes('File exists')) failures.set(entry, `"${entry}" cannot be added (${cause}).`);
@@ -170,7 +178,7 @@ export class VirtualRouting {
 async function removeEntries(entries: readonly RoutingEntry[]): Promise<Map<RoutingEntry, string>> {
   const failures = new Map<RoutingEntry, string>();
   for (const entry of entries.toReversed()) {
-    const { stderr } = await startCommand('ip', listArguments('del', entry));
+    const { stderr } = await startCommand('ip', listIpArguments('del', entry));
     const cause = /Operation not permitted|Permission denied|No buffer space|Cannot allocate memory/.exec(
       stderr,
     )?.[0];

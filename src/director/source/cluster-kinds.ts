@@ -141,6 +141,7 @@ interface CustomResourceFields {
   readonly status?: Readonly<Record<string, unknown>>;
 }
 
+/** Marks a VirtualService that belongs to a Service. The objects that a director saves have no owner references. */
 const serviceOwnerAnnotations = { [ownerKindAnnotation]: 'Service' };
 
 /** Drops fields that a director never reads, because the store holds thousands of these objects for months. */

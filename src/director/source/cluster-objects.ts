@@ -47,6 +47,7 @@ export class ClusterObjects {
     return this.#current;
   }
 
+  /** Records that an object of a watched kind has changed, for the next `update`. */
   note(kind: WatchedKind<unknown>, key: string): void {
     this.#changed.get(kind)?.add(key);
   }
@@ -55,6 +56,8 @@ export class ClusterObjects {
     const [kinds, last] = [this.#kinds, this.#current];
     // The changed VirtualServices. Only those that have no status yet stay in this map.
     const pendingVirtualServices = this.#takeChanges(kinds.virtualServices);
+    // The effective version of a VirtualService has the addresses and ports of its status, which the controller has
+    // accepted.
     const effective = new Map(
       [...pendingVirtualServices].map(([key, stored]) => [
         key,

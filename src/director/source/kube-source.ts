@@ -238,7 +238,10 @@ export class KubeSource implements DesiredSource {
     };
   }
 
-  /** Adds a silent controller to the condition. Without the API server, nothing is known about the controller. */
+  /**
+   * Reports in the condition that the controller has stopped responding, if it has. Without the API server, nothing is
+   * known about the controller, so a condition that is not True stays unchanged.
+   */
   #conditionWithController(condition: DesiredView['condition']): DesiredView['condition'] {
     const { controllerMonitor, kinds, timers } = this.#options;
     this.#cancelControllerTimer?.();

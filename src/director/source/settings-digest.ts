@@ -1,5 +1,6 @@
 /**
- * What a director tells its peers about its role in a failover. Later versions may append fields.
+ * The settings digest, by which a director tells its peers whether it can take over in a failover, and lets them
+ * compare its failover settings with theirs. Later versions may append fields.
  *
  * ```
  * "LS", format (1 byte), whether it can take over (1), a hash of each of `sharedFields` (4 each)
@@ -53,6 +54,7 @@ export function findSettingDifferences(ownDigest: Buffer, peerDigest: Buffer): r
   return fields.length === 0 ? undefined : fields;
 }
 
+/** Whether a peer's digest says that the peer can become the VRRP master. */
 export function canTakeOver(bytes: Buffer): boolean {
   return isKnownFormat(bytes) && bytes[magic.length] === 1;
 }

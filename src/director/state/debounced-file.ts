@@ -3,7 +3,10 @@ import type { Logger } from '#base';
 import { writeFileAtomicallyAsync, recordWriteResult } from '#runtime';
 import { DelayedWriter, rewriteDelayMs } from './delayed-writer.ts';
 
-/** The file is written after this long without a change, and at the latest after `longestDelayMs`. */
+/**
+ * The file is written once it has had no change for this long, and at the latest after `longestDelayMs`. A large file
+ * waits longer (`rewriteDelayMs`).
+ */
 const quietMs = 1000;
 const longestDelayMs = 5000;
 

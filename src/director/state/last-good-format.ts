@@ -43,6 +43,7 @@ export const lastGoodFormat: StoredFormat<StoredLastGood> = {
             object<NonNullable<ClusterFacts['nodes']>[string]>({
               addresses: list(ip),
               allAddresses: optional(list(ip)),
+              // For a director's node: the addresses by which directors reach its pods, bypassing its IPVS.
               path: optional(object({ addresses: list(ip), hardwareAddress: text })),
               isNetworkUnavailable: optional(flag),
             }),

@@ -41,7 +41,10 @@ export class LedgerCache {
     this.#write();
   }
 
-  /** Adds what a plan will change. New entries are on disk before the kernel is changed. */
+  /**
+   * Adds what a plan will change. New entries are on disk before the kernel is changed.
+   * @param writtenSysctls the value that each sysctl had before this process first wrote it
+   */
   record(
     plan: ChangePlan,
     maintenance: Maintenance | undefined,

@@ -121,6 +121,7 @@ export function encodeLedger(ledger: Ledger, caches = new Caches()): string {
   return `{"schemaVersion":${version},"checksum":"${checksumOf(body)}","body":${body}}\n`;
 }
 
+/** The JSON of the address records is cached in blocks of this many, so that an edit formats only one block again. */
 const recordsPerBlock = 128;
 
 const lastBlocks = cacheSlot<readonly { ips: string[]; records: unknown[]; json: string }[]>();

@@ -197,6 +197,7 @@ function readLedger(
   renamesUnreadable: boolean,
 ): LedgerRead & { readonly text: string | undefined } {
   let lastGood: LastGood | undefined;
+  // To migrate a ledger of the first release, the format needs the pool that each address of a VirtualService names.
   const format = ledgerFormat((owner, index) => {
     // Warnings about last-good.json are discarded here, because the director reports them when it loads that file
     // itself.

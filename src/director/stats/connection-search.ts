@@ -36,12 +36,12 @@ const invalidatedPort = 0xffff;
  */
 export class ConnectionSearch {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #open: ReadConnectionTable;
+  readonly #readTable: ReadConnectionTable;
   #isBusy = false;
 
-  constructor(clock: Pick<Clock, 'monotonicMs'>, open: ReadConnectionTable = readConnectionTable) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, readTable: ReadConnectionTable = readConnectionTable) {
     this.#clock = clock;
-    this.#open = open;
+    this.#readTable = readTable;
   }
 
   /**
@@ -104,7 +104,7 @@ export class ConnectionSearch {
     this.#isBusy = true;
     let [count, nextSpaceAtMs] = [0, 0];
     try {
-      for await (const entries of this.#open()) {
+      for await (const entries of this.#readTable()) {
         const nowMs = this.#clock.monotonicMs();
         if (nowMs > endMs)
           return `has searched only ${formatNumber(count)} entries of its table in ${seconds} s. Raise --seconds.`;

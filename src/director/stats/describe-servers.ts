@@ -109,15 +109,20 @@ function explainNoClients(
 ): Explanation | undefined {
   const { weight = 0, desired, drain, failure, service } = server;
   const idle = (reason: string, message: string): Explanation => ({ state: 'Idle', reason, message });
+  // An entry with `refuses` is no server: the director itself refuses these clients, as its RealServer asks.
   if (desired?.refuses) return idle('Refusing', 'the director refuses this share of the clients');
   if (weight > 0) return undefined;
   if (failure !== undefined) return explainFailure(failure);
+  // `refusal` is set if the server has weight 0 only because it refuses connections.
   if (desired?.refusal !== undefined)
     return { state: 'Failing', reason: 'ConnectionsRefused', message: refusalCause };
+  // `standbys` are servers, such as database replicas, that decline clients in their check while `expectedUp` others
+  // pass.
   if (service?.standbys.has(address) === true)
     return idle('Standby', 'it declines its check, and the expected number of others are up');
   if (desired?.isSorry === true && service?.isSorryServing !== true && drain === undefined)
     return idle('Standby', 'a sorry server that is not needed');
+  // The `intent` of a server is `Serving`, or else the reason why it gets weight 0.
   if (desired?.intent === 'Standby' && desired.config.weight > 0)
     return idle('Standby', 'this director is a server too, and uses others only as the master');
   if (drain !== undefined)
@@ -184,6 +189,7 @@ function explainWeight(
   const { upSinceMs = -Infinity } = health ?? {};
   if (desired.isDamped) return serving('Backlog', 'its weight is lower because connections pile up on it');
   if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
+  // Health records its times on a clock of its own. `clockOffsetMs` is the wall clock minus that clock.
   if (
     upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >
     facts.nowMs - facts.reconcile.health.clockOffsetMs

@@ -207,6 +207,11 @@ function listDrainDifferences(
   return [{ severity: 'warning', reason: 'DrainsDiffer', message }];
 }
 
+/**
+ * Lists the faults in a director's conditions. `ClientsFailing` is left out because it only repeats the problems of
+ * services, and `Incomplete` because it only points to other conditions. `OtherFirewall` is added: another firewall may
+ * still drop the packets of clients.
+ */
 function listDirectorProblems({ conditions }: DirectorStatus, name: string): readonly ReportedProblem[] {
   return conditions
     .filter(({ reason }) => reason !== clientsFailing)

@@ -5,7 +5,7 @@ import type { Host } from '../host/host.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
 import type { StatsInput } from './write-stats.ts';
 
-/** The parts of a running director that know its figures. */
+/** The parts of a running director that supply its live statistics. */
 export interface StatsSources extends Pick<StatsInput, 'name'> {
   readonly clock: Clock;
   readonly statusReporter: Pick<StatusReporter, 'describeFullStatus'>;

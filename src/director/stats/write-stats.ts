@@ -102,6 +102,7 @@ class ServiceReader {
       ...reconcile.ledger.drains.map(({ service }) => service),
     ]);
     this.#ipvsServices = Map.groupBy(keys, (key) => {
+      // A service with `isForProbes` only forwards probes to one real server, so it is left out.
       const owner = reconcile.desired.services.get(key)?.isForProbes ? undefined : input.ownerOf(key);
       return owner && formatObjectRef(owner);
     });

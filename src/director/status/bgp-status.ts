@@ -24,6 +24,7 @@ export function describeBgp({ sessions, problem }: BgpState): Omit<UndatedCondit
 
 /** Returns why no router learns one of these VIPs from this director, if that is so. */
 export function findBgpProblem(vips: Iterable<IpAddress>, bgp: BgpState | undefined): Problem | undefined {
+  // `unannounced` lists the pools whose addresses this director announces to no router.
   const pool = bgp?.unannounced.find(({ ranges }) =>
     [...vips].some((vip) => ranges.some((range) => isInIpRange(vip, range))),
   );

@@ -95,6 +95,7 @@ export const conditionRules: Readonly<
 
 function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolean): ConditionState {
   const { view, desired, failures, failover, maintenance } = reconcile;
+  // A service with `isOnNode` has the node's own address as its VIP, so no other director can take its clients.
   const hasNodeServices = maintenance && [...desired.services.values()].some(({ isOnNode }) => isOnNode);
   const except = hasNodeServices ? ", except on its node's own address" : '';
   if (maintenance !== undefined)
@@ -106,7 +107,8 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
   const unreachableAddresses = findAddressesWithoutLink(reconcile);
   if (unreachableAddresses.size > 0)
     return falseCondition(noLink, describeMissingLinks(unreachableAddresses));
-  // Isolation has a condition of its own.
+  // `unfit` says why the director leaves its clients to the others. If the cause is isolation, the condition
+  // `DirectorIsolated` reports it instead.
   if (reconcile.unfit?.reason === 'NetworkUnavailable')
     return falseCondition(reconcile.unfit.reason, reconcile.unfit.message);
   if (failover?.problem !== undefined && !failover.isMaster)
@@ -114,6 +116,7 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
   const hasRejected =
     rejectionsAffectReady &&
     [...view.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
+  // `view` has the objects from the manifests or the API server. It is complete once every kind has been read.
   return failures.size === 0 && !hasRejected && view.isComplete
     ? trueCondition('Serving', 'The kernel matches the desired state.')
     : falseCondition(

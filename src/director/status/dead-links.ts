@@ -21,6 +21,7 @@ export function findAddressesWithoutLink({
 }: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>): ReadonlyMap<IpAddress, string> {
   const hasCarrier = createCarrierTest(host.links);
   // `deadVrrpDevice` is the VRRP interface if it has no link. Each group is one VRRP instance with its VIPs.
+  // `unreachable` are the shared addresses on other interfaces without a link.
   const { deadVrrpDevice, groups = [], unreachable = [] } = failover ?? {};
   return new Map([
     // Without the election, this director holds no shared VIP.
@@ -51,11 +52,13 @@ function findDeadRoutedVips(
   reconcile: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>,
   hasCarrier: (device: string) => boolean,
 ): readonly (readonly [IpAddress, string])[] {
+  // `uplinksThatWorked` are those that have had a carrier at some time.
   const { uplinks, uplinksThatWorked, defaultDevices, defaultRoutes } = reconcile.host.uplinkHistory;
   const names = uplinks.map(({ name }) => name);
   if ([...names, ...defaultDevices.IPv4, ...defaultDevices.IPv6].every(hasCarrier)) return [];
   const routedVips = reconcile.desired.vips.filter(({ device }) => !isAnnouncedOn(device));
   if (routedVips.length === 0) return [];
+  // Returns the first of these interfaces if none of them has a carrier.
   const ifAllDown = (devices: readonly string[]): string | undefined =>
     devices.some(hasCarrier) ? undefined : devices[0];
   const findDeadPath = (family: IpFamily): string | undefined => {

@@ -27,6 +27,7 @@ import {
 import { listUnservedServices } from './evidence-status.ts';
 import type { DirectorCondition } from './director-status.ts';
 
+/** The lists of the status that the CRD of an earlier release lacks. */
 type NewerList = 'warnings' | 'addressRoles';
 
 /** The status of a Director object. The newer lists are absent while empty, because an earlier CRD rejects them. */
@@ -48,7 +49,7 @@ export interface ReportInput {
   /** @default none */
   readonly peerProblems?: readonly ProblemStatus[] | undefined;
   readonly identity: DirectorIdentity;
-  /** `programmedThrough` of the last report. */
+  /** For each kind, the resource version up to which the kernel matched the objects at the last report. */
   readonly programmedThrough: ObservedVersions;
   readonly nowMs: number;
 }
@@ -226,7 +227,10 @@ function listReleasingVips({ host, ledger, desired }: ReconcileResult): readonly
   return [...new Set(bound.map(({ ip }) => ip))].toSorted();
 }
 
-/** Lists addresses in use by other hosts: VIPs that this director holds or wanted, and routers inside AddressPools. */
+/**
+ * Lists the addresses that other hosts use: VIPs that this director holds or wants and for which another host replies
+ * (`contested`), and routers inside AddressPools.
+ */
 function listAddressesInUse({
   contested,
   desired,
@@ -270,6 +274,7 @@ function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjec
   return [...desired.acceptedServices.vips.keys()].flatMap((ip) => {
     const record = desired.allocations.addresses[ip];
     const announce = announcements.get(record?.lastPool?.name ?? record?.pool ?? '');
+    // `Excluded` means that the pool's `allowedNodes` keeps this director out of the election for the VIP.
     const isExcluded = failover !== undefined && announce?.l2?.allowedNodes !== undefined;
     // A backup may not have added a new VIP to its election yet.
     const roleWithoutElection = owner === 'False' && announce?.l2 !== undefined ? 'Standby' : 'Routed';

@@ -8,9 +8,10 @@ export function describeState(
 ): Pick<DirectorOverview, 'state' | 'reason' | 'message' | 'role' | 'rankReason'> {
   const ready = conditions.find(({ type }) => type === 'Ready');
   const owner = conditions.find(({ type }) => type === 'Owner');
+  // Why the director has its VRRP priority, in a few words for users.
   const rankReason = readRankReason(owner);
   const { reason = 'Starting', message = '' } = ready ?? {};
-  // With `Incomplete`, the director serves all other objects.
+  // The reason `Incomplete` means that some objects could not be read or applied. The director serves all others.
   const isServing = ready?.status === 'True' || reason === 'Incomplete';
   return {
     state: isServing ? (conditions.some(isFaultCondition) ? 'Degraded' : 'Ready') : 'NotReady',

@@ -86,8 +86,8 @@ export interface VirtualServiceStatus {
   readonly message: string;
   readonly realServers: { readonly serving: number; readonly quiesced: number; readonly failing: number };
   /**
-   * What has shown that the VirtualService serves clients on this director. Undefined in a status of version 0.2.0 or
-   * earlier.
+   * What has shown that the VirtualService serves clients on this director: their sampled `Traffic`, a `Probe` through
+   * the VIP, or `None`. Undefined in a status of version 0.2.0 or earlier.
    */
   readonly provenBy?: Proof | undefined;
   /** Present if a standalone director computes the weights from the load, or copies them. */

@@ -4,7 +4,7 @@ import type { OverviewEvent } from '#overview';
 import { formatEntry, type DrainRecord } from '#plan';
 import type { TransitionLog } from '#runtime';
 import {
-  compareRefusing,
+  findRefusalTransitions,
   describeDrainEnd,
   describeDrainStart,
   HealthTransitions,
@@ -48,9 +48,14 @@ export class EventLog {
     return desired.services.get(service)?.owner ?? this.#drainOwners.get(service);
   }
 
+  /** Records and logs the events between the results of two reconciles. */
   compare(before: ReconcileResult | undefined, after: ReconcileResult): void {
     for (const transition of this.#health.update(after.health.memory)) this.#report(transition);
-    for (const transition of compareRefusing(before?.health.refusing, after.health.refusing, after.desired))
+    for (const transition of findRefusalTransitions(
+      before?.health.refusing,
+      after.health.refusing,
+      after.desired,
+    ))
       this.#report(transition);
     if (before?.ledger.drains !== after.ledger.drains) this.#compareDrains(before, after);
     if (before === undefined || before.desired.rejections === after.desired.rejections) return;

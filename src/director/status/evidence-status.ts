@@ -15,11 +15,15 @@ export const clientsFailing = 'ClientsFailing';
 export const conntrackFull = 'ConntrackFull';
 export const notObserved = 'NotObserved';
 
+/** Whether the reason says that clients of a real server fail, such as `ConnectionsRefused`. */
 export function isEvidenceReason(reason: string): boolean {
   return clientFaults.some((fault) => fault === reason);
 }
 
-/** Returns undefined while the director watches and sees no client fail. */
+/**
+ * Returns the condition `ClientsServed` if it is False or Unknown. Returns undefined while the director samples traffic
+ * and sees no client fail.
+ */
 export function describeClientsServed({
   services,
   isConntrackFull,
@@ -76,9 +80,11 @@ export function listUnservedServices({
 export function withEvidence(status: VirtualServiceStatus, reconcile: ReconcileResult): VirtualServiceStatus {
   const { evidence = noEvidence } = reconcile;
   const name = formatObjectRef(status.object);
+  // `provenBy` says what has shown that the service serves clients: their traffic, or a probe through the VIP.
   const proven = { ...status, provenBy: evidence.proofs.get(name) ?? 'None' };
   const fault = evidence.services.get(name);
   if (!status.ready) return proven;
+  // If only some ports of the service are down, the service stays ready.
   if (fault?.isOutage === true && !findDownPorts(reconcile).has(name))
     return { ...proven, ready: false, reason: fault.reason, message: fault.message };
   // Failing clients come first, because "2 of 3 real servers are up" suggests that they are served.

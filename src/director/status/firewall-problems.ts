@@ -45,6 +45,7 @@ function warnOfService(
   last: readonly Rejection[] | undefined,
 ): readonly Rejection[] | undefined {
   const portRanges = services.flatMap(({ claims }) => claims);
+  // A service on the address of a node cannot have source ranges, so no remedy suggests them.
   const allowsRanges = !services.some(({ service }) => service.isOnNode);
   const warnings = warnOfFirewall(
     analysis,
@@ -61,6 +62,7 @@ function warnOfService(
   return warnings.length === 0 ? undefined : keepIfEqual(last, warnings);
 }
 
+/** Warns of each iptables table that has a rule which was written with nft, and which iptables cannot show. */
 export function listUnreadableTables({ unreadableTables = [] }: HostState): readonly ProblemStatus[] {
   return unreadableTables.map(warnOfUnreadableTable).map(({ reason, message, remedy }) => ({
     where: 'iptables',

@@ -1,6 +1,6 @@
 /**
- * A director without an address in a VIP's subnet may be in a second subnet on the same LAN, or in another network. It
- * keeps its rank, because only the administrator knows which it is.
+ * The advice in each warning. A director without an address in a VIP's subnet may be in a second subnet on the same
+ * LAN, or in another network. Only the administrator knows which it is, so the advice covers both cases.
  */
 import type { IpAddress } from '#base';
 import type { FailoverState } from '#failover';

@@ -2,7 +2,7 @@
 import { formatObjectRef, parseObjectRef, type DirectorRejection } from '#api';
 import { interleaveByKey, lookUpReason, objectKey, type Problem } from '#base';
 import { reportVipFaults } from '#plan';
-import { canServe } from '../health/describe-degradation.ts';
+import { canServeDespite } from '../health/describe-degradation.ts';
 import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
@@ -30,6 +30,8 @@ export function groupProblems(
     problems.flatMap(({ object, ...problem }) =>
       object !== undefined && problem.severity === severity ? { ...problem, object } : [],
     );
+  // The changes of real servers that the kernel has rejected. `isClosed` means that the port is left without a server
+  // that gets clients.
   const serverFaults = listFailedServerChanges(reconcile).map((fault) => ({
     ...fault,
     object: formatObjectRef(fault.owner),
@@ -97,13 +99,18 @@ function listVipsWithoutLink(reconcile: ReconcileResult): readonly DirectorRejec
   ).map((rejection) => ({ ...rejection, object: formatObjectRef(rejection.object) }));
 }
 
-/** Lists the services without a server, unless health checks or maintenance are the cause, whose reports say more. */
+/**
+ * Lists the services without a server, unless health checks or maintenance are the cause, whose reports say more. Under
+ * `NoServers` are those that have no endpoints, and under `Unused` those whose servers are rejected or get no clients.
+ */
 function listEmptyServices(
   reconcile: ReconcileResult,
 ): Partial<Record<EmptyReason, readonly DirectorRejection[]>> {
   if (reconcile.maintenance !== undefined) return {};
   const failing = new Set(
-    summarizeHealth(reconcile).services.flatMap((service) => (canServe(service.fault) ? [] : service.object)),
+    summarizeHealth(reconcile).services.flatMap((service) =>
+      canServeDespite(service.fault) ? [] : service.object,
+    ),
   );
   const withRejectedServers = new Set(
     listServerErrors(reconcile).map(({ virtualService }) => `VirtualService ${virtualService}`),

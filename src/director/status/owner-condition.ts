@@ -12,7 +12,7 @@ const splitBrainHint =
 
 /**
  * Returns the condition `Owner`, which is True while this director is a VRRP master. It states only what this director
- * has observed.
+ * has observed. `contested` lists the addresses that other hosts hold too, or instead of this director.
  */
 export function describeOwner(
   failover: SharingState,
@@ -60,9 +60,9 @@ function describeMaster(failover: SharingState, contested: ReconcileResult['cont
       `This director has ${heldVips}. No other director responds in its network, so none can take over.`,
     ];
   // `heldWithoutAdverts` are the VIPs that another director holds, although its VRRP adverts do not arrive here.
-  const unheard =
+  const missingAdvertsText =
     failover.heldWithoutAdverts.length === 0 ? '' : ` ${describeMissingAdverts(failover.heldWithoutAdverts)}`;
-  return ['Elected', `This director has ${heldVips}.${unheard}`];
+  return ['Elected', `This director has ${heldVips}.${missingAdvertsText}`];
 }
 
 /**
@@ -88,6 +88,7 @@ function describeVrrpBackup({
       'A tracked script with weight 0 fails, so this director takes no part in the election.',
     ];
   if (heldWithoutAdverts.length > 0) return ['NoAdverts', describeMissingAdverts(heldWithoutAdverts)];
+  // `isDecided` means that keepalived has listened for so long that it would be master if it heard no adverts.
   if (!isDecided) return ['Electing', 'This director is listening for the adverts of a master.'];
   const role = canServe
     ? 'This one takes over when that one fails.'

@@ -64,6 +64,7 @@ export class PeerRoles {
   #describe(address: IpAddress): PeerStatus {
     const { peers, clock } = this.#options;
     const bytes = peers.heard('state').get(address);
+    // A director of an earlier release sends no state, but its message with its settings shows that it is alive.
     if (bytes !== undefined || peers.heard('settings').has(address))
       return { address, isResponding: true, report: bytes && decodeReport(bytes) };
     const before = this.#current.peers?.find((peer) => peer.address === address);

@@ -27,8 +27,10 @@ const markedOverlay: ProblemStatus = {
 };
 
 /**
- * Finds the problems that a pod network causes if the kernel has rejected chains of our nftables table. Those chains
- * restore and clear packet marks. Each problem keeps its identity.
+ * Finds the problems that a pod network causes if the kernel has rejected chains of our nftables table
+ * (`refusedChains`). The chains `kept-connections` and `intercepted` mark packets that a pod network has accepted
+ * before our iptables rules. `spent-marks` clears our marks, so that an overlay does not copy them to its outer packet.
+ * Each problem keeps its identity.
  */
 export function findPodNetworkProblems({
   refusedChains = [],

@@ -5,7 +5,7 @@ import { formatVirtualServiceKey } from '#ipvs/pure';
 import type { DesiredState } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
 import { getsClients } from '../evidence/service-index.ts';
-import { canServe } from '../health/describe-degradation.ts';
+import { canServeDespite } from '../health/describe-degradation.ts';
 import type { ChangeFailure } from '../host/apply.ts';
 import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
@@ -15,12 +15,15 @@ interface PortFault extends Problem {
 
 const maxNamedPorts = 8;
 
-/** Finds the VirtualServices on which some ports fail as a whole and others do not, by `formatObjectRef`. */
+/**
+ * Finds the VirtualServices on which some ports fail as a whole and others do not. The result is keyed by
+ * `formatObjectRef`.
+ */
 export const findDownPorts = memoize((reconcile: ReconcileResult): ReadonlyMap<string, PortFault> => {
   const { desired, evidence = noEvidence } = reconcile;
   const { services, failing } = summarizeHealth(reconcile);
   const failed = [
-    ...services.filter(({ fault: reason }) => !canServe(reason)),
+    ...services.filter(({ fault: reason }) => !canServeDespite(reason)),
     ...evidence.servers.filter(({ isOutage }) => isOutage),
   ];
   const down = new Set(failed.map(({ service }) => service));
@@ -32,6 +35,7 @@ export const findDownPorts = memoize((reconcile: ReconcileResult): ReadonlyMap<s
   );
   for (const { service, reason } of failing) if (reason !== 'NotAskedYet') starting.delete(service);
   const names = new Set([...down].map((key) => desired.services.get(key)?.owner.name));
+  // `isForProbes` marks an IPVS service that carries only the director's own health checks.
   const siblings = [...desired.services].filter(
     ([, service]) => names.has(service.owner.name) && service.isForProbes !== true,
   );

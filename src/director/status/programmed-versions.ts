@@ -2,9 +2,9 @@ import type { IpAddress } from '#base';
 import type { ObservedVersions } from '../source/desired-source.ts';
 
 /**
- * Tracks the object versions that are fully programmed in the kernel. A VIP is probed for half a second before it is
- * first bound. During that time, the versions stay just before the change that added the VIP, so older changes still
- * count as programmed.
+ * Tracks the resource versions, one for each kind of object, up to which all changes are programmed in the kernel. A
+ * VIP is probed for half a second before it is first bound. During that time, the versions stay just before the change
+ * that added the VIP, so older changes still count as programmed.
  */
 export class ProgrammedVersions {
   #last: ObservedVersions = {};

@@ -98,6 +98,7 @@ const bgpSession = object<BgpSessionStatus>({
   prefixes: list(text),
 });
 
+/** The format of `status.json`. `DirectorStatus` describes its fields. */
 export const statusFormat: StoredFormat<DirectorStatus> = {
   version: 1,
   earlierVersions: [undefined],

@@ -42,7 +42,7 @@ export interface ReconcileResult {
   /** The changes that were sent to the kernel, and what became of them. */
   readonly result: ApplyResult;
   readonly failures: ReadonlyMap<string, ChangeFailure>;
-  /** Addresses that other hosts hold, in addition to or instead of this director. */
+  /** The VIPs that other hosts hold, in addition to or instead of this director. */
   readonly contested: readonly ContestedVip[];
   /** Describes another program that modifies this director's entries, if there is one. */
   readonly conflictingWriter: string | undefined;
@@ -146,7 +146,10 @@ function describeSyncProblem({ failover }: Pick<ReconcileResult, 'failover'>): r
   return [{ where: 'failover', object: undefined, severity: 'warning', reason: 'ConnectionSync', message }];
 }
 
-/** Lists the gateway addresses that this director holds and another host claims. */
+/**
+ * Lists the `failover.gatewayAddresses` (default gateways of NAT servers) that this director holds and another host
+ * claims.
+ */
 export function listContestedGateways({
   contested,
   failover,

@@ -84,7 +84,9 @@ export interface FullStatus {
 }
 
 const pidNamespace = readPidNamespace();
+/** The shortest time between two ordinary writes of the status, and the longest that a change waits for one. */
 const minIntervalMs = 1000;
+/** A write waits until nothing has changed for this long. */
 const pauseMs = 300;
 const firstDelayMs = 20;
 const heldRemovalsMessage =
@@ -224,7 +226,10 @@ export class StatusReporter {
     return isWritten;
   }
 
-  /** The first status is written at once. Later ones wait for a pause between edits. */
+  /**
+   * How long the next write waits for further changes. The first status is written almost at once, and later ones wait
+   * for a pause between edits.
+   */
   get #quietMs(): number {
     const sinceMs = this.#options.clock.monotonicMs() - this.#lastWriteMs;
     return sinceMs === Infinity ? firstDelayMs : Math.max(pauseMs, minIntervalMs - sinceMs);

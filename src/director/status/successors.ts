@@ -1,6 +1,6 @@
 /** Finds the services whose clients would fail if another standalone director took over from this one. */
 import { formatObjectRef } from '#api';
-import { canServe } from '../health/describe-degradation.ts';
+import { canServeDespite } from '../health/describe-degradation.ts';
 import type { PeerStatus } from './director-status.ts';
 import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
@@ -12,7 +12,7 @@ export function listUnservedObjects(reconcile: ReconcileResult | undefined): rea
   if (reconcile === undefined) return [];
   if (reconcile.health.memory.isolation !== undefined) return ['the services whose servers it cannot reach'];
   const down = summarizeHealth(reconcile).services.flatMap(({ object, fault: reason }) =>
-    canServe(reason) ? [] : object,
+    canServeDespite(reason) ? [] : object,
   );
   const rejected = reconcile.desired.rejections.flatMap(({ object, severity }) =>
     severity === 'error' ? formatObjectRef(object) : [],
@@ -20,6 +20,7 @@ export function listUnservedObjects(reconcile: ReconcileResult | undefined): rea
   return [...new Set([...down, ...rejected].map((name) => name.slice(0, maxNameLength)))];
 }
 
+/** Warns of each other director that cannot serve objects which this one serves. */
 export function warnOfUnfitPeers(
   peers: readonly PeerStatus[],
   reconcile: ReconcileResult | undefined,

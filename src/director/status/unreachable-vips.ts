@@ -15,6 +15,8 @@ export function rejectUnreachableVips(
   // no director may hold.
   const { unheld = [], unassigned = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
+  // The first two lists have the VIPs of L2 pools without an uplink, and those that may belong on an interface that has
+  // no subnet (an unnumbered link).
   return reportVipFaults(desired, [
     ...findUnannouncedVips(desired),
     ...caches.memo(adviseOnUnnumberedLinks, desired.acceptedServices.bindings, { links, addresses, uplinks }),

@@ -9,7 +9,7 @@ import {
 import { formatErrorForUser, objectKey, type IpAddress, type Problem, type Reason } from '#base';
 import { vipsByMark, type DegradedService } from '#plan';
 import type { WeightsExplanation } from '#weight-pools';
-import { canServe, describeDegradation, isWorse } from '../health/describe-degradation.ts';
+import { canServeDespite, describeDegradation, isWorse } from '../health/describe-degradation.ts';
 import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';
 import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
@@ -149,6 +149,8 @@ function addRejections(reconcile: ReconcileResult, byOwner: ReadonlyMap<string, 
       : [failure.owner])
       add(formatObjectRef(owner), problem, true);
   }
+  // A change of a real server that the kernel has rejected is fatal only if its port is left without a serving server
+  // (`isClosed`).
   for (const fault of listFailedServerChanges(reconcile))
     add(formatObjectRef(fault.owner), fault, fault.isClosed);
   for (const error of listServerErrors(reconcile))
@@ -198,11 +200,13 @@ function describeVirtualService(
     reconcile.desired.acceptedServices.plans.has(objectKey(object));
   const degraded = (text: string | undefined): Problem | undefined =>
     text === undefined ? undefined : { reason: 'Degraded', message: text };
+  // The first reason that applies is reported. `findDownPorts` has the services on which some ports fail as a whole
+  // while others work, and `canServeDespite` says whether a service with this fault still serves clients.
   const { reason, message }: Problem = parts?.problem ??
     (isElsewhere ? onOtherNode : undefined) ??
     (parts?.isOnNode ? undefined : reconcile.maintenance && inMaintenance) ??
     degraded(findDownPorts(reconcile).get(formatObjectRef(object))?.message) ??
-    (isEmpty && canServe(parts?.degradation?.fault ?? 'Degraded') ? noRealServers : undefined) ??
+    (isEmpty && canServeDespite(parts?.degradation?.fault ?? 'Degraded') ? noRealServers : undefined) ??
     describeDegradation(parts?.degradation) ??
     degraded(parts?.warning) ?? { reason: 'Serving', message: '' };
   return {

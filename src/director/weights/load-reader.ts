@@ -96,6 +96,7 @@ export class LoadReader {
     this.#prometheus?.client.close();
   }
 
+  /** @param offsetMs converts the document's `monotonicMs` to this host's wall-clock time, when added to it */
   #feedPools(director: string, counters: CountersDocument, offsetMs: number): void {
     // The directors of one `failover.directors` list are one sync group.
     const document = { ...counters, syncGroup: this.#options.host.failover?.syncGroup };

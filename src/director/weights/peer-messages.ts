@@ -66,7 +66,11 @@ export function encodeCounters({ monotonicMs, bootId, services }: OwnCounters): 
   );
 }
 
-/** One row for all ports of a server, with port 0, so that the size of a datagram does not depend on their number. */
+/**
+ * Returns one row for all ports of a server, with port 0, so that the size of a datagram does not depend on their
+ * number. A row has the address, the port, the total, active and inactive connections, and perhaps the latency of the
+ * last health check.
+ */
 function sumPorts(address: string, rows: OwnCounters['services'][number]['realServers']): readonly unknown[] {
   const sum = (column: 2 | 3 | 4): number => rows.reduce((total, row) => total + row[column], 0);
   const probesMs = rows.flatMap((row) => row[5] ?? []);

@@ -45,6 +45,7 @@ export class ServiceWeights {
     for (const [name, { realServers }] of service.services) {
       for (const [server, { key, isSorry, refuses }] of realServers) {
         const weight = inKernel(name, server) ?? 0;
+        // An entry with `refuses` is no server: the director itself refuses those clients.
         if (weight > 0 && !isSorry && !refuses) this.#advisedWeights.set(key.rip, weight * unit);
       }
     }
@@ -142,6 +143,7 @@ export class ServiceWeights {
       isFromLoad,
       reason,
       weights,
+      // `unramped` tells directors of 0.5.0 that the weights contain no slow start, so that they apply their own ramp.
       ...(isRampedByDirectors(spec) && { unramped: true }),
     };
   }

@@ -53,7 +53,9 @@ export class WeightLoop {
   #stateWithWeights: DesiredState | undefined;
   #nowMs = Number.NEGATIVE_INFINITY;
   #clockOffsetMs: number | undefined;
+  /** The reasons for the weights of all services at the last tick, as one text that reveals a change. */
   #summaries = '';
+  /** Why the last reading of the load has failed, if it has. */
   #failure: string | undefined;
   #cancel: (() => void) | undefined;
 

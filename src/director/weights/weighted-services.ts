@@ -24,6 +24,7 @@ export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isKnown
 
 export function listWeightedServices(desired: DesiredState): readonly WeightedService[] {
   const { accepted, vips, allocations } = desired;
+  // An IPVS service with `isForProbes` only forwards health probes to one real server, and is left out.
   const servicesByOwner = Map.groupBy(desired.services, ([, { owner, isForProbes }]) =>
     isForProbes === true ? undefined : objectKey(owner),
   );
