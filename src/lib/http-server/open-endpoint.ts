@@ -84,6 +84,7 @@ export async function openEndpoint(options: HttpEndpointOptions): Promise<HttpEn
           },
           handle,
         );
+  // `ConnectionBudget` limits how many connections clients may keep open.
   const budget = new ConnectionBudget();
   server.on('connection', (socket) => budget.admit(socket));
   server.setTimeout(idleMs, (socket) => socket.destroy());

@@ -24,7 +24,7 @@ export interface ObjectReference {
   readonly uid: string;
 }
 
-/** An event to record. */
+/** An event to record, which this file calls a note. Its field `note` is the message, as in the Events API. */
 export interface EventNote {
   readonly regarding: ObjectReference;
   readonly type: 'Normal' | 'Warning';

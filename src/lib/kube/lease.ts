@@ -141,7 +141,7 @@ export class LeaderElection {
         this.#reportFailure(error);
       }
       this.#attemptedMs = this.#options.clock.monotonicMs();
-      // Only followers add jitter, because a leader must not renew late.
+      // Only a process that does not lead adds jitter, because a leader must not renew late.
       const jitterFactor = this.#state.kind === 'leading' ? 1 : 1 + this.#options.random() * 0.2;
       await pause(this.#options.timers, this.#retryPeriodMs * jitterFactor, signal);
     }

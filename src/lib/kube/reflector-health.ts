@@ -14,6 +14,7 @@ export type ReflectorHealth =
        * response.
        */
       readonly code: ErrorCode | undefined;
+      /** When the watch began to fail, by the monotonic clock. */
       readonly sinceMs: number;
       /** Since when every error has had this code. */
       readonly codeSinceMs: number;

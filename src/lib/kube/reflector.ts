@@ -368,6 +368,7 @@ export class Reflector<T, I extends string = never> {
         return { kind: 'ended', resourceVersion: progress.resourceVersion, isAtOnce: false };
       // An upgrade of the CRD may have replaced this version with another.
       if (type.olderVersions !== undefined && isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
+        // `lost` means that the watch cannot be resumed, so all objects are listed again.
         return { kind: 'lost' };
       return { kind: 'failed', error, resourceVersion: progress.resourceVersion };
     } finally {
@@ -375,6 +376,7 @@ export class Reflector<T, I extends string = never> {
       cancelSilence();
       confirmation.cancel();
     }
+    // A watch that has ended at once counts as rejected, so the next attempt is delayed.
     const isAtOnce = progress.events === 0 && clock.monotonicMs() - startMs < minUsefulWatchMs;
     return { kind: 'ended', resourceVersion: progress.resourceVersion, isAtOnce };
   }

@@ -99,8 +99,9 @@ export class TrackedReads {
   }
 
   /**
-   * Computes a result for many reconciles, and again only after something that it has read has changed. Such a change
-   * enqueues only this key, whose reconcile must get the result and enqueue those that it affects.
+   * Returns a getter for a result that many reconciles share. It is computed again only after something that `compute`
+   * has read has changed. Such a change enqueues only `key`, whose reconcile must call the getter and enqueue the keys
+   * that the new result affects.
    */
   share<Result>(key: string, compute: () => Result): () => Result {
     const reader = `shared ${key}`;
@@ -116,6 +117,7 @@ export class TrackedReads {
     for (const update of this.#polls) update();
   }
 
+  /** Stops following the stores. */
   close(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
   }
@@ -125,6 +127,8 @@ export class TrackedReads {
     partOf: (object: T) => Part,
     isPart: boolean,
   ) {
+    // The keys of the reconciles that have read each object (`keyReaders`), and of those that have read all `values` or
+    // wait for the next `list` (`storeReaders`).
     const [keyReaders, storeReaders] = [new KeyIndex(), new KeyIndex()];
     const indexReaders = new Map<I, KeyIndex>();
     const readKey = (key: ObjectKey): ObjectKey => this.#record(keyReaders, key);
@@ -161,6 +165,7 @@ export class TrackedReads {
     return { view, readKey, readList: () => this.#record(storeReaders, 'list') };
   }
 
+  /** Notes in `readers` that the running reconcile has read `value`, such as an object's key, and returns `value`. */
   #record(readers: KeyIndex, value: string): string {
     const key = this.#current.getStore() ?? '';
     const reads = this.#reads.get(key);

@@ -22,7 +22,10 @@ export interface KubeRequest {
   /** Time limit from sending to the last byte of the response. @default the transport's */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
-  /** Whether it uses the connection that is reserved for the Lease, and so waits for no other request. */
+  /**
+   * Whether it uses the connection that is reserved for renewing the Lease of leader election, and so waits for no
+   * other request.
+   */
   readonly isReserved?: boolean;
 }
 
@@ -69,6 +72,7 @@ export interface TransportOptions {
 const credentialsMaxAgeMs = 60_000;
 /** A page of 500 large objects is a few megabytes. */
 const maxResponseBytes = 64 * 1024 * 1024;
+/** The connection limit for ordinary requests, which excludes watches and the renewal of the Lease. */
 const maxCallConnections = 16;
 /**
  * How long an idle connection is kept. With only a few seconds, most requests in a quiet cluster would wait for a TLS

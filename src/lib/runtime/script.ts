@@ -140,6 +140,8 @@ function listExecutedFiles(program: string, args: readonly string[], depth = 0):
   if (!wraps && !interpreter.test(basename(program))) return files;
   for (const [index, word] of args.entries()) {
     if (word.startsWith('-')) continue;
+    // An option such as `sh -c`, `perl -e` or `python -m` is followed by code or a module, and not by the path of a
+    // script.
     const isInline = !wraps && /^-\w*[cem]$/.test(args[index - 1] ?? '');
     const [first = ''] = word.trim().split(/\s/);
     const file = (

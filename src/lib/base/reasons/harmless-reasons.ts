@@ -20,10 +20,12 @@ export type HarmlessReasonLimit =
  */
 export const harmlessReasons = {
   Accepted: 'Settled',
-  // The deprecated condition ForeignHands is False: no other program changes the director's entries.
+  // In the deprecated condition ForeignHands, no other program changes the director's entries. In the condition Owner,
+  // the VRRP master hears no other director.
   Alone: 'Settled',
   Applied: 'Settled',
   Assigned: 'Settled',
+  // The IngressClasses are unknown, so it is unclear which controller serves an Ingress.
   ClassUnknown: 'Settled',
   ConfigurationChanged: 'Settled',
   Configured: 'Settled',
@@ -41,6 +43,7 @@ export const harmlessReasons = {
   Following: 'Settled',
   FromLoad: 'Settled',
   Idle: 'Settled',
+  // The weights follow only the connections that directors count, without metrics.
   InFlight: 'Settled',
   // Health checks run on time.
   InTime: 'Settled',
@@ -51,9 +54,11 @@ export const harmlessReasons = {
   NoIngressWithTLS: 'Settled',
   // The condition ConflictingWriter is False.
   None: 'Settled',
+  // Nothing has been reported yet, for example by a new director.
   NoReport: { seconds: 120, becomes: 'Silent' },
   Passing: 'Settled',
   Programmed: 'Settled',
+  // A director in maintenance still has real servers with a weight above 0.
   Quiescing: { beside: 'Maintenance' },
   Ramp: { endsWith: 'the slow start' },
   // All manifests were read.
@@ -69,6 +74,7 @@ export const harmlessReasons = {
   ReturningToStartWeight: { beside: 'StaleMetrics' },
   Serving: 'Settled',
   Standby: 'Settled',
+  // A server has the weight that applies before its load is known.
   StartWeight: 'Settled',
   SupportedVersion: 'Settled',
   // The IPVS table equals the desired state.
