@@ -27,7 +27,8 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
     return reject(file, [...lines.listed, ...formatOmitted(lines.omitted)]);
   };
   // The file may also contain manifests, and a mistake in one must not keep the director from starting. So only the
-  // documents that mention the kind are parsed.
+  // documents that mention the kind are parsed. If none does, the whole file is parsed, to report what is wrong with
+  // it.
   const candidates =
     splitDocuments(wholeFile.text)?.filter(({ text }) => text.includes('DirectorConfiguration')) ?? [];
   const documents = (candidates.length === 0 ? [wholeFile] : candidates.slice(0, maxListed.total)).flatMap(

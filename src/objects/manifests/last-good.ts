@@ -3,9 +3,10 @@ import type { ManifestObject, ManifestReading, RejectedObject } from './reading.
 
 /**
  * Returns what the director should serve after a read: all valid objects, and the last good version of those that are
- * present but unreadable. An object is kept from `last` if the reading lists it as broken, if its file (or a folder
- * above it) is incomplete, or if its file is gone while another one is incomplete, because the object may have moved
- * there. All other missing objects were removed by a user.
+ * present but unreadable. A path is incomplete if its objects may be unknown, for example because it is unreadable or
+ * partly saved. An object is kept from `last` if the reading lists it as broken, if its file (or a folder above it) is
+ * incomplete, or if its file is gone while another one is incomplete, because the object may have moved there. All
+ * other missing objects were removed by a user.
  * @param last the result of the previous read, keyed by `formatObjectRef`
  */
 export function keepLastGood(
@@ -25,7 +26,8 @@ export function keepLastGood(
 
 /**
  * Returns the invalid objects of a read as they were written, and those of the previous read (`last`) whose files
- * cannot be read now.
+ * cannot be read now. They are needed for stand-ins: generated objects that make the requests of a rejected object
+ * fail.
  */
 export function keepRejected(
   last: readonly RejectedObject[],

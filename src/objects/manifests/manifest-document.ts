@@ -94,6 +94,7 @@ function parseDocument(text: string): ManifestDocument {
     }
     const documentEntries = parseEntries(value, ambiguous, { documentIndex, prefix: [] });
     append(entries, documentEntries);
+    // A document that holds only objects of other programs (`foreign`) gets no warnings.
     if (documentEntries.every(({ foreign }) => foreign !== undefined)) continue;
     for (const warning of documentWarnings) warnings.push({ ...warning, ref: readObjectRef(value) });
     for (const { ref, warnings: entryWarnings = [] } of documentEntries)
@@ -117,6 +118,10 @@ export function isUnreadable({ yamlProblems, entries }: ManifestDocument): boole
   );
 }
 
+/**
+ * Keeps the text and plain data for `takeParseCacheEntry`, if the document is one valid object. An object inside a List
+ * does not count: it has a `prefix`, which is its path in the document.
+ */
 function rememberSource(text: string, value: unknown, entries: readonly ManifestEntry[]): void {
   const [firstEntry, ...others] = entries;
   if (firstEntry?.resource === undefined || others.length > 0 || firstEntry.prefix.length > 0) return;

@@ -33,8 +33,8 @@ export interface ManifestEntry {
   readonly prefix: FieldPath;
   readonly ref?: ObjectRef | undefined;
   /**
-   * `formatObjectRef(ref)`, computed once because every reading needs it. Missing if a typo may have changed the name
-   * or namespace.
+   * `formatObjectRef(ref)`, computed once because it is needed each time the manifests are read. Missing if a typo may
+   * have changed the name or namespace.
    */
   readonly key?: string | undefined;
   readonly resource?: Resource;

@@ -50,6 +50,7 @@ export interface ManifestReading extends ManifestReport {
   readonly objects: ReadonlyMap<string, ManifestObject>;
   /** Rejected objects, keyed by `formatObjectRef`. They are in a file, but cannot be used. */
   readonly brokenObjects: ReadonlyMap<string, ObjectRef>;
+  /** The rejected objects of the kinds that get a stand-in, as they were written. */
   readonly rejected: readonly RejectedObject[];
   /**
    * Files and folders with possibly unknown objects: unreadable, not YAML, without a readable name, or partly saved.
@@ -74,6 +75,7 @@ export interface GroupedResources {
   /** HTTPRoutes, and GRPCRoutes converted to the same form. */
   readonly httpRoutes: readonly RequestRoute[];
   readonly tlsRoutes: ListOf<'TLSRoute'>;
+  /** The Services of type ExternalName. */
   readonly externalServices: ListOf<'Service'>;
   readonly ingresses: ListOf<'Ingress'>;
   readonly ingressClasses: ListOf<'IngressClass'>;
@@ -85,6 +87,7 @@ export interface GroupedResources {
   readonly namespaces: ListOf<'Namespace'>;
   readonly configMaps: ListOf<'ConfigMap'>;
   readonly secrets: readonly Exclude<ListOf<'Secret'>[number], { type: 'Opaque' }>[];
+  /** The Opaque Secrets, which hold the users of basic authentication. */
   readonly passwords: readonly Extract<Resource, { type: 'Opaque' }>[];
 }
 

@@ -4,7 +4,7 @@ import { compareText } from '#base';
 import { maxFiles, maxFolderDepth, maxNames } from './limits.ts';
 import { NetworkMounts } from './network-mounts.ts';
 
-/** The scan yields after this many entries, which take a millisecond or two. */
+/** The scan yields after this many directory entries, which take a millisecond or two. */
 const entriesPerChunk = 50;
 
 export interface ScannedFile {

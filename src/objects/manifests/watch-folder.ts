@@ -220,6 +220,7 @@ class FolderWatcher implements FolderWatch {
       // The removal of the folder itself is reported under its own name.
       const folderName = basename(resolve(path));
       this.#watch(path, path, identity, (name) => {
+        // Names that begin with `..` are the links and folders that the kubelet swaps when it updates a ConfigMap.
         if (name === null || name === folderName || name.startsWith('..')) this.#onEvent(undefined);
         else if (!name.startsWith('.')) this.#onEvent(join(path, name));
       });

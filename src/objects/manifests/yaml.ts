@@ -33,7 +33,7 @@ export interface YamlDocument extends YamlValue {
  * are omitted. Never throws for mistakes in the text.
  */
 export function parseYaml(text: string): readonly YamlDocument[] {
-  // Shorter text cannot exceed a limit on size.
+  // The fast path reads only simple YAML. Text this short cannot exceed a limit on size.
   const value = text.length <= maxObjectTokens ? parseSimpleYaml(text) : undefined;
   return value === undefined
     ? parseAnyYaml(text)

@@ -15,6 +15,7 @@ export function listPoolWarnings(
   hasSeveralDirectors: boolean,
 ): readonly Problem[] {
   const warnings: Problem[] = [findEmptySelectorWarning(spec) ?? []].flat();
+  // A pool may exist only for its `floatingAddresses`, which fail over without a service.
   const isOnlyFloating = spec.addresses.length === 0 && spec.floatingAddresses !== undefined;
   if (hasSeveralDirectors && lacksAnnounce(spec) && (spec.addresses.length > 0 || isOnlyFloating))
     warnings.push({

@@ -1,12 +1,13 @@
 import type { Condition } from '../schema/conditions.ts';
 
 /**
- * The role of a director for one VIP. A `Master` gets all clients, a `Standby` none, and a `RoutedAnnouncement` director those that
+ * The role of a director for one VIP. A `Master` gets all clients, a `Standby` none, and a `Routed` director those that
  * routers send it. An `Excluded` director gets none and cannot take over, because the `allowedNodes` of the pool do not
  * select it.
  */
 export type AddressRole = 'Master' | 'Standby' | 'Routed' | 'Excluded';
 
+/** The limit of entries in `status.addressRoles` of a Director. */
 export const maxAddressRoles = 1000;
 
 /**

@@ -41,13 +41,14 @@ export function listClosedMatches(kind: RouteKind, rule: unknown, hasRanges = fa
   const writtenMatches = [rule['matches'] ?? []].flat();
   // An unknown field may be a misspelt `matches`, which must not close every path.
   const matchesAllRequests = 'matches' in rule || Object.keys(rule).every((field) => ruleFields.has(field));
+  // The empty match `{}` covers every request.
   if (writtenMatches.length === 0) return matchesAllRequests || isProtected ? [{}] : [];
   return isProtected
     ? writtenMatches.map((match) => widen(match, isSupported))
     : writtenMatches.filter(isSupported);
 }
 
-const type = 'RegularExpression';
+const regexType = 'RegularExpression';
 
 /**
  * Returns a supported match that covers at least the requests of `match`. It keeps as many conditions as possible,
@@ -62,12 +63,12 @@ function widen(match: unknown, isSupported: (match: unknown) => boolean): unknow
             .filter(isRecord)
             .flatMap(
               (condition) =>
-                [condition, { type, name: condition['name'], value: '.*' }].find((item) =>
+                [condition, { type: regexType, name: condition['name'], value: '.*' }].find((item) =>
                   isSupportedValue([item]),
                 ) ?? [],
             ),
         ]
-      : [value, { type, value: `${literalStartOf(value)}.*` }, { type, service: '.*' }];
+      : [value, { type: regexType, value: `${literalStartOf(value)}.*` }, { type: regexType, service: '.*' }];
     return candidates
       .filter(isSupportedValue)
       .slice(0, 1)

@@ -20,7 +20,10 @@ interface Step {
 }
 
 const maxStepsPerByte = 64;
-/** The size of a pattern with its counts expanded. It keeps the pattern within PCRE2's limits on code and stack. */
+/**
+ * The size of a pattern with its repeat counts, such as `{3}`, expanded. It keeps the pattern within PCRE2's limits on
+ * code and stack.
+ */
 const maxSteps = 1100;
 /** Bounds the proof itself, because the controller runs it for every tenant. */
 const maxVisits = 5000;

@@ -86,6 +86,9 @@ function format(node: PatternNode, capturedGroup = 0): string {
   }
 }
 
+/**
+ * Writes a set of bytes as one character or a character class. The set is a bigint with one bit for each byte value.
+ */
 function formatSet(set: ByteSet): string {
   if (set === anyByte) return String.raw`[\s\S]`;
   const onlyByte = onlyByteOf(set);

@@ -53,7 +53,11 @@ const portsTwiceMessage = 'cannot be combined with ports; remove one of them';
 const virtualPortCel = (port: string): string =>
   `(has(${port}.virtualPort) ? ${port}.virtualPort : ${port}.name)`;
 
-/** Validation rules that the RealServer schema cannot express. Paths are relative to the object. */
+/**
+ * Validation rules that the RealServer schema cannot express. Paths are relative to the object. Each rule is written
+ * twice: as code (`violations`), and in CEL for the API server (`cel`). `beyondApiServer` says in the documentation
+ * what only a director can detect.
+ */
 export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
   {
     name: 'OneSource',

@@ -1,7 +1,7 @@
 /**
- * Returns the known word that the user most likely meant, or undefined if none is close. A word is close if at most a
- * third of its letters differ (by insertion, deletion, substitution or transposition). Case is ignored, so `Scheduler`
- * finds `scheduler`.
+ * Returns the known word that the user most likely meant, or undefined if none is close. A word is close if one letter
+ * or at most a third of its letters differ (by insertion, deletion, substitution or transposition). Case is ignored, so
+ * `Scheduler` finds `scheduler`.
  */
 export function nearestWord(word: string, knownWords: readonly string[]): string | undefined {
   // Longer input is not a typo, and the distance below costs its length times that of every known word.

@@ -152,7 +152,10 @@ function integerFormat(maximum: unknown): 'int32' | 'int64' {
   return typeof maximum === 'number' && maximum < 2 ** 31 ? 'int32' : 'int64';
 }
 
-/** Attaches each rule to its node of the schema. Asserts that the node exists. */
+/**
+ * Attaches each CEL rule to the node of the schema at the path `at`, in which `[]` stands for the items of a list.
+ * Asserts that the node exists.
+ */
 export function withRules(schema: OpenApiSchema, rules: readonly CelRule[]): OpenApiSchema {
   return rules.reduce((result, { at, ...validation }) => withValidation(result, at, validation), schema);
 }

@@ -80,6 +80,11 @@ export function readCertificate(certificates: string, privateKey: string): Certi
   };
 }
 
+/**
+ * Returns why clients would reject a certificate whatever the date, if there is such a reason.
+ * @param chain the certificates after the leaf
+ * @param text the PEM text of all certificates
+ */
 function findFlaw(
   leaf: X509Certificate,
   chain: readonly (X509Certificate | undefined)[],

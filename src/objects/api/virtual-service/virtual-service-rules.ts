@@ -294,6 +294,7 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
         'sourceRanges',
       ]),
     cel: [],
+    // CEL cannot check this fully, and `beyondApiServer` says for the documentation what only a director detects.
     beyondApiServer: duplicateSpellingNote,
   },
   ...weightPolicyRules,

@@ -111,6 +111,8 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         violations.push({
           path: [...metricsPath, 'endpoint', 'port'],
           message: controlPortMessage,
+          // An earlier release accepted some of the control ports, so an object that is already stored stays valid with
+          // them.
           isAllowedIfStored: !alwaysRejectedPorts.includes(metrics.endpoint.port),
         });
       return violations;

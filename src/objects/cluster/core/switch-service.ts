@@ -30,7 +30,7 @@ export interface SwitchServiceRecord {
   readonly keepsClients: boolean;
   /** The port on which each node reports whether it runs an L7 switch. */
   readonly healthCheckNodePort: number | undefined;
-  /** The published VIPs, by which nodes recognize packets for the L7 switches. */
+  /** The VIPs in the Service's `status.loadBalancer.ingress`, by which nodes recognise packets for the L7 switches. */
   readonly ingress: readonly string[];
 }
 

@@ -135,7 +135,10 @@ export interface ListenerTls {
    * Gateway's `spec.tls`.
    */
   readonly validation?: ClientValidation;
-  /** Whether it also presents the certificates of its Ingresses. */
+  /**
+   * Whether it also presents the certificates of its Ingresses. Our option `certificates-from: Ingress` in
+   * `tls.options` asks for that.
+   */
   readonly isForIngresses?: true;
 }
 

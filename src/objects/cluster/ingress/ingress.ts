@@ -25,6 +25,7 @@ export interface IngressPermissions {
   readonly sharesHosts?: boolean;
   /** Whether the rate limits and body sizes of the Ingresses apply. */
   readonly enforcesLimits?: boolean;
+  /** Whether the canary annotations of ingress-nginx take effect. */
   readonly servesCanaries?: boolean;
 }
 
