@@ -17,7 +17,10 @@ import { compareAge } from './compare-age.ts';
 /** A listener and its attached routes, oldest first. */
 export interface AttachedListener extends ValidatedListener {
   readonly routes: readonly ServedRoute[];
-  /** Undefined if the Gateway has no Ingresses. */
+  /**
+   * Which Ingresses the listener admits, with their certificates and problems. Undefined if the Gateway has no
+   * Ingresses.
+   */
   readonly ingresses?: IngressAdmission;
 }
 
@@ -46,6 +49,7 @@ export function attachRoutes(
         for (const validated of attachment.listeners)
           if (canServeAt(route, validated)) routesByListener.get(validated)?.add(route);
     }
+  // This removes the routes of Ingresses that would take a host from another namespace.
   const withIngresses = admitIngresses(
     listeners.map((validated) => ({
       ...validated,
@@ -55,6 +59,7 @@ export function attachRoutes(
       admitsNamespace(listener.allowedNamespaces, namespace, gateway.namespace, labelsOf),
     gateway.quotas,
   );
+  // This records which routes of Ingresses get `ssl-passthrough`, that is, the undecrypted TLS connections of a host.
   return admitPassthrough(gateway, withIngresses);
 }
 

@@ -45,8 +45,9 @@ export interface CertificateRights {
 }
 
 /**
- * Resolves the certificates of a listener that terminates TLS. Permission to use a Secret in another namespace is
- * checked first, so that errors reveal nothing about it.
+ * Resolves the certificates of a listener that terminates TLS. It checks the kind of each reference, the quotas, and
+ * the permission to use a Secret in another namespace. It does not look at the Secrets themselves, so its errors reveal
+ * nothing about them.
  */
 export function findCertificateRefs(
   gateway: CertificateHolder,
@@ -62,8 +63,8 @@ export function findCertificateRefs(
   // A listener with `isForIngresses` presents the certificates of its Ingresses, so it needs none of its own.
   if (refs.length === 0 && tls?.isForIngresses !== true)
     return [invalid('InvalidCertificateRef', 'tls.certificateRefs names no Secret.')];
-  // A listener has an `origin` if it comes from a ListenerSet. That has neither the grants nor the quota of its
-  // Gateway.
+  // A listener has an `origin` if it comes from a ListenerSet. The ListenerSet's own ReferenceGrants and quota then
+  // apply, and not those of its Gateway.
   const [holder, { group, kind }] = origin ? [origin.set, listenerSetType] : [gateway, gatewayType];
   const { namespace } = holder;
   const { quotas = defaultQuotas } = gateway;

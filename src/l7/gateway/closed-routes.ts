@@ -75,6 +75,7 @@ function closeRoute(route: ServedRoute): readonly (HttpRoute | TlsRoute)[] {
     : [{ ...stripped, kind: 'HTTPRoute', rules: [closedRule(matches.map(dropConditions))] }];
 }
 
+/** Widens a stand-in to all paths of its hosts. */
 function closeHosts(route: HttpRoute | TlsRoute): HttpRoute | TlsRoute {
   const anyPath = { ...matchPathsStartingWith('/'), headers: [], queryParams: [], prefixLength: Infinity };
   return route.kind === 'TLSRoute' ? route : { ...route, rules: [closedRule([anyPath])] };

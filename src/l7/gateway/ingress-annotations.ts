@@ -214,7 +214,8 @@ export function readAnnotations(
   const failureCauses: string[] = [];
   const warnings: Problem[] = [];
   const annotationOf = (name: string) => annotations[nginxPrefix + name]?.trim() || undefined;
-  // A canary has the settings of its main Ingress, and `joinCanaries` reports those that differ.
+  // A canary has the settings of its main Ingress, so only its canary annotations are read. `joinCanaries` reports
+  // those of its other settings that differ.
   const isServedCanary = context.servesCanaries === true && isTrue(annotationOf('canary') ?? '');
   for (const key of Object.keys(annotations).toSorted()) {
     if (isServedCanary && !isCanaryAnnotation(key)) continue;

@@ -43,7 +43,11 @@ export function findIngressClass(
   return classes.filter(({ isDefault }) => isDefault).toSorted((a, b) => compareText(a.name, b.name))[0];
 }
 
-/** Returns the routes of the Ingresses that a Gateway serves. @param gateway `namespace/name` */
+/**
+ * Returns the routes of the Ingresses that a Gateway serves. Ingresses of the same host affect each other, as in nginx,
+ * so `joinIngresses` combines their routes host by host, and adds the canaries to their main Ingresses.
+ * @param gateway `namespace/name`
+ */
 export function listIngressRoutes(gateway: string, lookups: IngressLookups): readonly HttpRoute[] {
   const { classes } = lookups;
   const routes = ['', ...classes.map(({ name }) => name)].flatMap((className) => {

@@ -13,22 +13,26 @@ import {
 
 const defaultBurstMultiplier = 5;
 
+/**
+ * The reader of each annotation, by its name without the prefix. A reader gets the value, the settings to change, a
+ * lookup of other annotations, and the context. It may return a warning that continues "The annotation NAME …".
+ */
 export const limitReaders: Readonly<Record<string, AnnotationReader>> = {
   'proxy-body-size': (...input) => {
     const [value, settings] = input;
     const [, count, unit = ''] = /^(\d+)([kmg]?)$/.exec(value.toLowerCase()) ?? [];
     if (count === undefined) return warnOfLostProtection('it must be a size such as 8m, 512k or 0');
     if (Number(count) === 0) return undefined;
-    const blocker = findBlocker(...input);
+    const warning = warnIfUnenforceable(...input);
     const bytes = Number(count) * 1024 ** ['', 'k', 'm', 'g'].indexOf(unit);
-    if (!blocker) settings.maxBodyBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER);
-    return blocker;
+    if (!warning) settings.maxBodyBytes = Math.min(bytes, Number.MAX_SAFE_INTEGER);
+    return warning;
   },
   'limit-rps': rateReader('second'),
   'limit-rpm': rateReader('minute'),
   'limit-burst-multiplier': (...input) =>
     readCount(input[0])
-      ? findBlocker(...input)
+      ? warnIfUnenforceable(...input)
       : { warns: `has no effect: it must be a whole number from 1, so ${defaultBurstMultiplier} applies` },
   'limit-allowlist': checkExemptions,
   'limit-whitelist': (...input) =>
@@ -44,7 +48,7 @@ function warnOfLostProtection(why: string): AnnotationEffect {
 /**
  * Returns a warning if no limit can apply to this Ingress: its class does not permit limits, or TLS is passed through.
  */
-function findBlocker(
+function warnIfUnenforceable(
   ...[, , annotationOf, { enforcesLimits }]: Parameters<AnnotationReader>
 ): AnnotationEffect {
   if (enforcesLimits !== true)
@@ -55,7 +59,9 @@ function findBlocker(
 }
 
 function checkExemptions(...input: Parameters<AnnotationReader>): AnnotationEffect {
-  return readCidrs(input[0]) ? findBlocker(...input) : { warns: `has no effect: it ${cidrListRequirement}` };
+  return readCidrs(input[0])
+    ? warnIfUnenforceable(...input)
+    : { warns: `has no effect: it ${cidrListRequirement}` };
 }
 
 function rateReader(per: RequestRate['per']): AnnotationReader {
@@ -63,8 +69,8 @@ function rateReader(per: RequestRate['per']): AnnotationReader {
     const requests = readCount(value);
     if (requests === 0) return undefined;
     if (requests === undefined) return warnOfLostProtection('it must be a whole number');
-    const blocker = findBlocker(value, settings, annotationOf, context);
-    if (blocker) return blocker;
+    const warning = warnIfUnenforceable(value, settings, annotationOf, context);
+    if (warning) return warning;
     if (context.snatRemedy !== undefined)
       return warnOfLostProtection(`with SNAT, all clients would share one limit; ${context.snatRemedy}`);
     // If the list of exempt clients is malformed, nobody is limited, as in ingress-nginx. The limit could otherwise hit

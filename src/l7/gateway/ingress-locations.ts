@@ -93,6 +93,7 @@ export class Locations {
         }) => {
           if (type === 'RegularExpression') return new RegExp(compilePattern(value).source).test(path);
           if (path.length === value.length) return true;
+          // A match with `start` is a plain text prefix, which may end within a path segment.
           return (
             type !== 'Exact' && (start !== undefined || value.endsWith('/') || path[value.length] === '/')
           );

@@ -9,6 +9,7 @@ import { prefixOf } from './paths.ts';
 
 interface RankedPath {
   readonly path: WrittenPath;
+  /** The precedence that nginx would give the path. A higher rank wins. */
   readonly rank: number;
 }
 
@@ -26,7 +27,7 @@ const specialLengths = { exact: 2e6, unsupported: 1e6 } as const;
 
 /**
  * @param paths the oldest first
- * @returns for each unprotected path that loses requests, text that continues "The path …"
+ * @returns for each unprotected (open) path that loses requests, text that continues "The path …"
  */
 export function describeOverlaps(
   paths: readonly RankedPath[],

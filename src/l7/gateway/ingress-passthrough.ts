@@ -31,6 +31,8 @@ export function admitPassthrough(
     if (requestingRoutes.length === 0) return attached;
     const portHostnames = new Set(
       listeners
+        // A listener reserves its hosts if it is valid, or if it serves nobody only because we cannot apply its
+        // protection.
         .filter(reservesHosts)
         .flatMap(({ listener: { port, hostname = '*' } }) => (port === listener.port ? hostname : [])),
     );
@@ -69,7 +71,7 @@ export function admitPassthrough(
 /**
  * Whether the route only serves ACME challenges, and has no annotation that makes other paths of the host fail
  * (`hostClosure`). cert-manager adds an Ingress for the challenges at each renewal. It needs only HTTP, so it does not
- * prevent passthrough.
+ * prevent passthrough. The `written` of a rule is the path of the Ingress that it comes from.
  */
 function isAcmeSolver(route: ServedRoute): boolean {
   return (

@@ -66,7 +66,10 @@ export function toPattern(path: string): string {
   return `(?i)(?:${path})${rest}`;
 }
 
-/** Returns the match for all requests of a location `~* "^PATH"`, or a wider one if the pattern is not supported. */
+/**
+ * Returns the match for all requests of the nginx location `~* "^PATH"`, or a wider one if the pattern is not
+ * supported.
+ */
 export function matchRegexLocation(path: string): PathMatch {
   const { literal = '.', ending = '' } = splitPattern(path) ?? {};
   if (!literal.includes('.'))
@@ -78,7 +81,7 @@ export function matchRegexLocation(path: string): PathMatch {
   return matchOrWiden(pattern, path, startOfPattern(path));
 }
 
-/** Returns the match for all requests of a location without a pattern. */
+/** Returns the match for all requests of an nginx location without a pattern. */
 export function matchTextLocation(path: string, isExact: boolean): PathMatch {
   const value = encodePath(path);
   if (/^[-\w/.~%]*$/.test(value) && isRoutePath(value))

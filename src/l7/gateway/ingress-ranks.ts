@@ -42,6 +42,9 @@ const joinHostCached = memoizeWith(
   isSameList,
 );
 
+/**
+ * Merges the Ingresses of each host with each other and with their canaries. Returns their routes, with ranked paths.
+ */
 export function joinIngresses(
   routes: readonly IngressRoute[],
   lookups: HostSharingLookups,
@@ -89,6 +92,8 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
     ];
     return { ...route, rules, ingress: { ...ingress, problems } };
   });
+  // The L7 switch does not serve the names in `server-alias`. `closeAliases` makes requests for their protected paths
+  // fail, so that no wildcard host serves them without protection.
   return [...ranked, ...closeAliases(ranked)];
 }
 

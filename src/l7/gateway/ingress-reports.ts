@@ -13,7 +13,10 @@ export interface IngressReport {
   /** The Secrets that listeners present for it, as `namespace/name`. */
   readonly secrets: readonly string[];
   readonly problems: readonly Problem[];
-  /** The routes of a canary, with the backends that depend on its main Ingress. */
+  /**
+   * Set for a canary Ingress, which takes a part of the requests of another, its main Ingress. These are its routes,
+   * with the backends that depend on the main one.
+   */
   readonly canaries?: readonly IngressRoute[];
 }
 
@@ -81,6 +84,7 @@ export function reportIngresses(
     [...Map.groupBy(routes.filter(isIngressRoute), objectKey)].map(
       ([key, ingressRoutes]): [string, IngressReport] => {
         if (ingressRoutes.some(isCanary)) return [key, reportCanary(ingressRoutes, servedCanaries.has(key))];
+        // A route for a server alias of ingress-nginx (`isAlias`) only makes protected paths fail, and is not reported.
         const reports = ingressRoutes.filter(({ ingress }) => ingress.isAlias !== true).map(reportRoute);
         const problems = new Map(
           reports.flatMap((item) => item.problems).map((item) => [item.message, item]),

@@ -1,4 +1,8 @@
-/** Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks those of each host. */
+/**
+ * Translates an Ingress into the internal rules of the L7 switch. `joinIngresses` then ranks the rules of all Ingresses
+ * that share a host. An Ingress or path is *closed* if its requests fail on purpose, so that they are not served
+ * without a protection.
+ */
 import type { HttpRouteFilter, HttpRouteMatch, HttpRouteRule } from '#api';
 import { isEqualJson, memoizeWith, objectKey, parseObjectKey, type Problem, type Reason } from '#base';
 import {
@@ -194,19 +198,20 @@ class IngressTranslator {
     const pathRules = paths.map((path) => this.#ruleOf(path, headers));
     if (this.#settings.isPassthrough === true && !this.#isClosed)
       return this.#passThrough(host, paths, pathRules, position);
-    const served = [...pathRules, ...this.#appRootRules(headers)];
+    const servedRules = [...pathRules, ...this.#appRootRules(headers)];
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && tls === undefined)) {
+      // `lacksRedirect` means that the route serves plain HTTP only because its Ingress has no `tls` for the host.
       const lacksRedirect = redirectsToHttps === 'WithTls' && !paths.every(isAcmeChallenge);
-      return [this.#route(host, served, { ...origin, lacksRedirect })];
+      return [this.#route(host, servedRules, { ...origin, lacksRedirect })];
     }
-    const httpRules = served.flatMap((record) => {
+    const httpRules = servedRules.flatMap((record) => {
       if (record.written && isAcmeChallenge(record.written)) return [record];
       // Without a certificate, a trusted proxy in front may end TLS, and a redirect would be a loop.
       const behindProxy = tls === undefined ? [withHttpsHeader(record)] : [];
       return [...behindProxy, redirectToHttps(record)];
     });
     return [
-      this.#route(host, served, { ...origin, protocol: 'HTTPS' }),
+      this.#route(host, servedRules, { ...origin, protocol: 'HTTPS' }),
       this.#route(host, httpRules, { ...origin, protocol: 'HTTP' }),
     ];
   }
@@ -234,11 +239,11 @@ class IngressTranslator {
     if (redirectsToHttps === 'Never' || (redirectsToHttps === 'WithTls' && !this.#tlsOf(host)))
       this.#report('DiffersFromNginx', `${annotation} always redirects HTTP to HTTPS here.`, 'annotations');
     const passthrough = rootBackend && { ...this.#refTo(rootBackend), needsTls: false };
-    const closed = rules.map((record) => ({ ...record, ...makeRule(record.rule.matches, {}) }));
+    const rulesWithoutBackend = rules.map((record) => ({ ...record, ...makeRule(record.rule.matches, {}) }));
     // Other Ingresses of the host may rely on its certificate.
     const origin = { ...position, secretName: this.#tlsOf(host)?.secretName };
     return [
-      this.#route(host, closed, { ...origin, protocol: 'HTTPS', passthrough }),
+      this.#route(host, rulesWithoutBackend, { ...origin, protocol: 'HTTPS', passthrough }),
       this.#route(host, rules.map(redirectToHttps), { ...origin, protocol: 'HTTP' }),
     ];
   }
@@ -280,6 +285,7 @@ class IngressTranslator {
         : undefined;
     const isPattern = usesRegex || (rewriteTarget ?? path) !== path;
     const closedStart = isProtected && !isSupported ? start : undefined;
+    // `written` is the path as the Ingress has it. Requests that begin with its `closedStart` get an error.
     const written = { path, pathType, isPattern, isProtected, match, closedStart };
     const behaviour = isSupported && !this.#isClosed ? this.#behaviourOf(written, backend) : {};
     return {

@@ -40,7 +40,8 @@ export interface IngressSettings {
   isCanary: boolean;
   /** Set if the Ingress is a canary, and its class permits canaries. */
   canary?: Omit<Canary, 'ingress'>;
-  // Set if an annotation that we cannot apply may protect paths of the whole host. Requests for those paths then fail.
+  // Set if an annotation that we cannot apply may protect paths of the whole host. Requests for those paths then fail,
+  // for all Ingresses of that host.
   hostClosure?: IngressOrigin['hostClosure'];
   // The names in the annotation `server-alias`.
   aliases?: readonly string[];

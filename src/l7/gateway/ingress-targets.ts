@@ -45,6 +45,8 @@ export function translateRewrite(target: string, written: WrittenPath): RewriteO
   });
   if (plainPath.test(target)) return rewriteFilter({ type: 'ReplaceFullPath', replaceFullPath: target });
   const [, start = '$', group] = /^(.*\/)\$(\d)$/.exec(target) ?? [];
+  // `ending` is the part of the path's regular expression after its literal prefix, and `restGroup` is the number of
+  // the group that captures the rest of the path.
   const { restGroup, ending } = splitPattern(path) ?? {};
   // A protected path gets all that nginx would give it, so `/app/?(.*)` also gets `/apple`. Replacing a prefix of whole
   // segments cannot rewrite that.

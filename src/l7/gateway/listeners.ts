@@ -108,9 +108,11 @@ export function validateListeners(
   const { listeners, quotas = defaultQuotas } = gateway;
   // A listener has an `origin` if it comes from a ListenerSet.
   const ownListeners = listeners.filter(({ origin }) => origin === undefined);
-  const listenersByPort = Map.groupBy(ownListeners, socketOf);
+  const listenersByPort = Map.groupBy(ownListeners, portKeyOf);
   const listenerSetAdmission =
-    ownListeners.length < listeners.length ? new AddedListeners(ownListeners, rules, quotas) : undefined;
+    ownListeners.length < listeners.length
+      ? new ListenerSetAdmission(ownListeners, rules, quotas)
+      : undefined;
   return listeners.map((listener) => {
     const { allowedKinds } = listener;
     const servedKinds = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
@@ -125,7 +127,7 @@ export function validateListeners(
         problemOfProtocol(listener, rules) ??
         (listener.origin
           ? listenerSetAdmission?.admit(listener)
-          : problemOfPort(listener, listenersByPort.get(socketOf(listener)) ?? [], rules)) ??
+          : problemOfPort(listener, listenersByPort.get(portKeyOf(listener)) ?? [], rules)) ??
         problemOfProtection(listener, gateway),
     };
   });
@@ -219,7 +221,7 @@ function problemOfPort(
 }
 
 /** Admits the listeners of ListenerSets in their order. In a conflict the earlier listener wins, and is not affected. */
-class AddedListeners {
+class ListenerSetAdmission {
   /** The listeners of each port, by hostname. */
   readonly #ports = new Map<string, Map<string | undefined, GatewayListener>>();
   readonly #usageByNamespace = new Map<string, { listeners: number; ports: number }>();
@@ -233,7 +235,7 @@ class AddedListeners {
   }
 
   admit(listener: GatewayListener): ListenerProblem | undefined {
-    const portListeners = this.#ports.get(socketOf(listener));
+    const portListeners = this.#ports.get(portKeyOf(listener));
     const [first] = portListeners?.values() ?? [];
     // The other listener may belong to another tenant, so it is not named.
     const earlier = 'A listener of the Gateway or of an older ListenerSet has';
@@ -265,8 +267,8 @@ class AddedListeners {
 
   #register(listener: GatewayListener): void {
     const portListeners =
-      this.#ports.get(socketOf(listener)) ?? new Map<string | undefined, GatewayListener>();
-    this.#ports.set(socketOf(listener), portListeners.set(listener.hostname, listener));
+      this.#ports.get(portKeyOf(listener)) ?? new Map<string | undefined, GatewayListener>();
+    this.#ports.set(portKeyOf(listener), portListeners.set(listener.hostname, listener));
     this.#count++;
   }
 }
@@ -275,7 +277,7 @@ function canSharePort(a: GatewayListener, b: GatewayListener): boolean {
   return needsSwitch(a) && needsSwitch(b) && (a.protocol === 'HTTP') === (b.protocol === 'HTTP');
 }
 
-/** HTTP, HTTPS and TLS use TCP, and an unknown protocol is assumed to. */
-function socketOf({ protocol, port }: GatewayListener): string {
+/** Returns a key such as `TCP 443`. HTTP, HTTPS and TLS use TCP, and an unknown protocol is assumed to. */
+function portKeyOf({ protocol, port }: GatewayListener): string {
   return `${protocol === 'UDP' ? 'UDP' : 'TCP'} ${port}`;
 }

@@ -20,8 +20,12 @@ import {
 } from './route-size.ts';
 
 /**
- * This file applies the quotas to the routes of all Gateways. A search finds the next route that does not fit, and
- * measures the routes several times. After this many searches, all routes that are not yet admitted are rejected.
+ * This file applies the quotas to the routes of all Gateways. They limit the size of the routes in HAProxy: mainly
+ * `entries` of its route map, one for each pair of host name and path, and `conditions`, which are matches that need
+ * more than that lookup, such as a test of a header.
+ *
+ * A search finds the next route that does not fit, and measures the routes several times. After this many searches, all
+ * routes that are not yet admitted are rejected.
  */
 const maxSearches = 16;
 

@@ -54,11 +54,12 @@ export function addSizes(a: RouteSize, b: RouteSize): RouteSize {
 }
 
 /**
- * Attributes usage to routes. An entry or a condition list may exist only because of several routes together, and is
- * then charged to the last of them in the order of admission.
+ * Attributes the usage of the quotas to routes. Routes are admitted to a quota in a fixed order. An entry or a
+ * condition list may exist only because of several routes together, and is then charged to the last of them in that
+ * order.
  */
 export interface UsageAccounting {
-  /** The position of a route in the order of admission. */
+  /** The rank of a route: its position in the order of admission. */
   rankOf(route: ServedRoute): number;
   charge(rank: number, dimension: 'entries' | 'conditions', count: number): void;
 }
@@ -133,6 +134,10 @@ export function measureRoutes(
   return size;
 }
 
+/**
+ * Measures the `backend` sections of HAProxy's configuration that the routes need, in units of one section without
+ * filters.
+ */
 function measureSections(listeners: readonly { readonly routes: readonly ServedRoute[] }[]): {
   bytes: number;
   backends: number;
@@ -181,7 +186,7 @@ function* listEntries(
 export function takesAllPaths(route: ServedRoute): boolean {
   return (
     route.kind === 'HTTPRoute' &&
-    matchesOf(route).some((match) => keyOf(match) === '' && measureCondition(match, false) === undefined)
+    matchesOf(route).some((match) => pathKeyOf(match) === '' && measureCondition(match, false) === undefined)
   );
 }
 
@@ -204,7 +209,7 @@ function hostsOf(
       hosts.set(name, host);
       host.inheritanceRank = Math.min(host.inheritanceRank, inheritanceRank);
       for (const match of matches) {
-        const path = keyOf(match);
+        const path = pathKeyOf(match);
         const pathMatches = host.byPath.get(path) ?? { rank, conditions: [], patterns: [], isFinal: false };
         host.byPath.set(path, pathMatches);
         pathMatches.rank = Math.min(pathMatches.rank, rank);
@@ -260,7 +265,7 @@ function matchesOf(route: HttpRoute | TlsRoute): readonly HttpRouteMatch[] {
   });
 }
 
-function keyOf(match: HttpRouteMatch): string {
+function pathKeyOf(match: HttpRouteMatch): string {
   return match.path.type === 'Exact' ? `=${normalizePath(match.path.value)}` : prefixOf(match);
 }
 

@@ -145,6 +145,10 @@ export class ClusterStateSource implements DesiredStateSource {
   /** There is nothing to reread, because the watches deliver every change. */
   refresh(): void {}
 
+  /**
+   * Returns a value that changes with the objects, or undefined while they are incomplete. It also requests the Secrets
+   * that they need.
+   */
   version(): unknown {
     const isComplete = listKinds(this.#kinds).every(
       ({ store, isAbsent }) => isAbsent || store.state.kind === 'synced',
@@ -323,8 +327,8 @@ export class ClusterStateSource implements DesiredStateSource {
       );
     for (const [secret, rejection] of rejected)
       report.set(secret, describeRejectedCertificate(secret, rejection));
-    // An empty text means no problem. The extra entry tells the controller that the Secret's last good certificate is
-    // still served.
+    // In the report, an empty text means no problem. If a Secret has a problem, an entry under `lastGoodKey` tells the
+    // controller that its last good certificate is still served.
     for (const secret of this.#certificates.problems.keys())
       if (report.get(secret) !== '' && certificate(secret) !== undefined) report.set(lastGoodKey(secret), '');
     this.#reporter.publish(report);

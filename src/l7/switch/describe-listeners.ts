@@ -85,8 +85,8 @@ export function addResponses(
 type BackendUse = Pick<NamedShare, 'backend'> & { readonly rule: RuleName; readonly host: string };
 
 /**
- * Lists the backend of each outcome of each path. A path of an Ingress may have a second decision, `byLength`, in which
- * the longest match wins.
+ * Lists the backends of each path. A path has a decision, whose outcomes are the sets of backends that its conditions
+ * can select. A path of an Ingress may have a second decision, `byLength`, in which the longest match wins.
  */
 function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly BackendUse[] {
   return tables.flatMap(({ host, paths }) =>

@@ -5,7 +5,7 @@ import type { SwitchProblem } from './switch-report.ts';
 /** The facts about this host that the desired state depends on, in addition to the objects. */
 export interface HostFacts extends RuntimeFacts {
   readonly ownAddresses: readonly string[];
-  /** Where other programs of this host listen. */
+  /** The addresses and ports on which other programs of this host listen. */
   readonly takenPorts: ReadonlySet<string>;
 }
 
@@ -22,11 +22,17 @@ export interface DesiredStateSource {
   version(): unknown;
   /** Computes the desired state of HAProxy from the objects of the last `version`. */
   compute(facts: HostFacts): DesiredSwitchState;
-  /** Makes the next `compute` translate everything. */
+  /**
+   * Discards the cached translation of the objects into HAProxy's configuration, so that the next `compute` translates
+   * all of them.
+   */
   forgetTranslation(): void;
   /** The problems that users must correct. */
   problems(desired: DesiredSwitchState): readonly SwitchProblem[];
-  /** When a server will terminate by itself, in milliseconds since the epoch, or undefined if that is unknown. */
+  /**
+   * When the pod of a server will terminate by itself, in milliseconds since the epoch, or undefined if that is
+   * unknown.
+   */
   deadlineOf(server: string): number | undefined;
   /** Called after each computation, to report the certificates that are not served. */
   reportRejected(certificates: HostFacts['rejectedCertificates']): void;

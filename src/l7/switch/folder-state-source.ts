@@ -40,6 +40,7 @@ export class FolderStateSource implements DesiredStateSource {
     this.#lastGood = lastGood;
     this.#clock = options.clock;
     this.#drained = options.drainedServers;
+    // The callback gets each new state of the folder. It logs the notes that are new, and saves the objects.
     this.#source = new FolderSource({ ...options, lastGood }, (state) => {
       const logged = new Set(this.#state?.notices.map(formatManifestProblem));
       for (const note of state.notices
@@ -113,6 +114,7 @@ export class FolderStateSource implements DesiredStateSource {
               `The last reading lacks ${heldRemovals} objects; they stay until a second reading agrees.`,
             ),
           ]),
+      // `shadowed` are the warnings about routes that get no clients, because older routes take all their requests.
       ...[...rejections, ...(this.#translation?.shadowed ?? [])].map(
         ({ path, reason, message, ...rejection }) => {
           const object = formatObjectRef(rejection.object);

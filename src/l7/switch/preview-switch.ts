@@ -24,6 +24,7 @@ export function previewSwitch(
   }: { readonly stateDirectory: string; readonly ownAddresses: readonly string[]; readonly logger: Logger },
 ): SwitchPreview {
   const reading = readObjects(folder);
+  // The numbers that the backends have in the running HAProxy.
   const allocations = readAllocations(stateDirectory, { logger, renamesUnreadable: false });
   const currentRoutes = readRouteDescriptions(stateDirectory);
   // A rejected object is replaced by a stand-in, which makes its requests fail.

@@ -5,11 +5,11 @@ import type { DesiredStateSource } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 
 /**
- * The desired state is normally updated change by change. As a safety net for a missed change, this class has all
- * objects translated anew from time to time.
+ * The L7 switch translates its objects into a desired state, and normally updates that change by change. As a safety
+ * net for a missed change, this class has all objects translated anew from time to time.
  */
 export class Resync {
-  /** How often a full translation has differed from the updated one. */
+  /** How often a full translation has differed from the incrementally updated state. */
   repairs = 0;
   readonly #clock: Clock;
   readonly #periodMs: number;

@@ -21,7 +21,7 @@ import { FolderStateSource } from './folder-state-source.ts';
 import type { DesiredStateSource } from './desired-state-source.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { explainRequest, type RouteExplanation, type RouteQuery } from './desired/explain-request.ts';
-import { reweigh } from './desired/reweigh.ts';
+import { withCurrentWeights } from './desired/reweigh.ts';
 import type { WeightOf } from './desired/weighted-pools.ts';
 import { checkStateDirectory, switchFolderOf } from './haproxy/files.ts';
 import { HaproxyReconciler, type HaproxyReconcilerOptions } from './haproxy/haproxy-reconciler.ts';
@@ -139,7 +139,9 @@ class SwitchAgent implements RunningSwitch {
   readonly #dnsNames: BackendResolver;
   /** Since when changes wait for DNS. */
   #waitingSinceMs: number | undefined;
+  /** Which servers of HTTP/2 backends accept WebSockets over HTTP/2. */
   readonly #protocols: ServerProtocols;
+  /** Computes server weights from the requests that this L7 switch sends. */
   readonly #loads: ServerLoads;
   readonly #drains: ServerDrains;
   readonly #unlock: () => void;
@@ -265,7 +267,7 @@ class SwitchAgent implements RunningSwitch {
   async #reconcile(): Promise<boolean> {
     // A watch reports its events one by one, and one reconcile should see them all.
     await Promise.resolve();
-    await this.#run();
+    await this.#computeAndApply();
     const { saveDueMs = Infinity } = this.#reconciler;
     if (this.#options.clock.monotonicMs() >= saveDueMs && !(await this.#reconciler.save())) {
       this.#lastReconcile = undefined;
@@ -275,7 +277,7 @@ class SwitchAgent implements RunningSwitch {
     return true;
   }
 
-  async #run(): Promise<void> {
+  async #computeAndApply(): Promise<void> {
     const { listAddresses, clock } = this.#options;
     const version = this.#source.version();
     if (version === undefined) return;
@@ -312,7 +314,7 @@ class SwitchAgent implements RunningSwitch {
       if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killLeftovers();
       // If only weights have changed, the last state is reused. With thousands of servers, some weight changes nearly
       // every second.
-      desired = last === undefined ? compute() : reweigh(last.desired, this.#weightOf);
+      desired = last === undefined ? compute() : withCurrentWeights(last.desired, this.#weightOf);
       if (this.#applied === undefined) desired = await this.#discoverServers(desired, ownAddresses);
       void this.#dnsNames.setNames(desired.names.map(({ name }) => name));
       void this.#protocols.setBackends(desired.http2Backends);

@@ -11,6 +11,7 @@ export const savedRoutesFormat: StoredFormat<readonly { readonly file: string; r
     version: 1,
     earlierVersions: [undefined],
     schema: stored.list(stored.object({ file: stored.text, value: stored.anything })),
+    // The effect of an unreadable file, for the warning in the log.
     fallback: 'The L7 switch uses only the objects that it can read now.',
   };
 
@@ -43,7 +44,10 @@ export class SavedRoutes {
     return { objects: this.#loaded };
   }
 
-  /** Returns the saved objects for a caller that needs only their names. */
+  /**
+   * Returns the same objects as `load`. A caller uses their keys to find out which objects have gone from the
+   * manifests.
+   */
   listNames(): Objects {
     return this.#loaded;
   }

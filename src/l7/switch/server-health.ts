@@ -41,7 +41,7 @@ export class ServerHealth {
     return this.#version;
   }
 
-  /** A server counts as up until its check is known. */
+  /** Whether the server of the check with this id is up. It counts as up until that check is known. */
   isUp(check: string): boolean {
     return !this.#failing.has(check);
   }

@@ -20,6 +20,9 @@ interface PoolState {
 /**
  * Computes server weights from the requests that this L7 switch sends. Each L7 switch computes its own, because the
  * response times that it sees also reflect the other work of a server.
+ *
+ * A pool is a group of servers that share requests by their load. A backend is a `backend` section of HAProxy, and its
+ * number is its position in `allocations`, from 1. A slot is the numbered place of a server in a backend.
  */
 export class ServerLoads {
   /** By pool and server. */
@@ -60,7 +63,7 @@ export class ServerLoads {
     return this.#allocations.length;
   }
 
-  /** Sets all servers that have weights. */
+  /** Replaces the pools, and with them the set of servers that get load-based weights. */
   setPools({ pools, allocations }: Pick<DesiredSwitchState, 'pools' | 'allocations'>): void {
     this.#allocations = allocations;
     const indexesByPool = Map.groupBy(

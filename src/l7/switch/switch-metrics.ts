@@ -5,7 +5,11 @@ const metricDefinitions = { ...switchMetrics, ...processMetrics };
 
 export type SwitchMetrics = Metrics<typeof metricDefinitions>;
 
-/** @param read called once for each scrape. It returns undefined if there is no report yet. */
+/**
+ * @param read called once for each scrape. It returns undefined if there is no report yet.
+ * @param resyncWrites returns how often a periodic full translation has found a change that the incremental updates had
+ * missed
+ */
 export function createSwitchMetrics(
   read: () => Promise<SwitchReport | undefined>,
   resyncWrites: () => number | undefined,

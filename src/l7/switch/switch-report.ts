@@ -80,7 +80,10 @@ export function formatSwitchProblem({ location, object, message }: SwitchProblem
   return [location, object, message].filter((part) => part !== undefined).join(': ');
 }
 
-/** Joins the counters of HAProxy with the names of what they count. */
+/**
+ * Joins the counters of HAProxy with the names of what they count. `allocations` are the `backend` sections of its
+ * configuration, with the servers in their slots. Sections and listeners are numbered from 1.
+ */
 export function attachNamesToCounters(
   { configuration, allocations }: Pick<DesiredSwitchState, 'configuration' | 'allocations'>,
   counters: Counters,
@@ -130,6 +133,7 @@ export function sumLimitedByRoute(
 /**
  * Returns a message for each listener at which a connection limit has rejected connections since the last report.
  * @param before the last report
+ * @param limits the `maxConnections` of each listener, by its name
  */
 export function describeReachedLimits(
   { listeners }: Pick<SwitchReport, 'listeners'>,

@@ -33,6 +33,7 @@ const writeIntervalMs = 10_000;
 /** Tracks the status of an L7 switch, logs each problem once, and writes the file that `lvs-operator status` reads. */
 export class SwitchReporter {
   readonly #options: SwitchReporterOptions;
+  /** How often HAProxy was changed by runtime commands (`Live`), reloaded or started. */
   readonly #changes = { Live: 0, Reload: 0, Start: 0 };
   readonly #recentResponses = new RecentResponses();
   #desired: DesiredSwitchState | undefined;
@@ -100,6 +101,7 @@ export class SwitchReporter {
     const queryHaproxy = <Value>(read: () => Promise<Value>) =>
       watchdog.isResponding ? ignoreUnavailable(read) : undefined;
     const counters = await queryHaproxy(() => reconciler.readCounters());
+    // These are the requests that rate limits and body size limits have rejected.
     const rejections = hasLimits(desired.allocations)
       ? await queryHaproxy(() => readLimitRejections(reconciler.process.socket))
       : undefined;

@@ -5,7 +5,10 @@ import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import { findCause, type Reason } from './reasons.ts';
 
-/** What the numbers and tags in HAProxy's lines stand for. */
+/**
+ * What the numbers and tags in HAProxy's log lines stand for. `allocations` says which backend occupies each numbered
+ * `backend` section of the configuration.
+ */
 export type LogNames = Pick<DesiredSwitchState, 'configuration' | 'allocations' | 'rules'>;
 
 /** The keys of a log line. Those without a value are omitted. */
@@ -16,6 +19,7 @@ export type AccessEntry = Readonly<Record<string, string | number | undefined>> 
 /**
  * Turns a line from HAProxy into a log entry with names. Returns undefined for a connection that was handed over to
  * another listener, which logs it.
+ * @param earlierRules recently removed rules, because a request may end after its rule was removed
  */
 export function describeRequest(
   line: LogLine,

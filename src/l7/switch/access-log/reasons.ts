@@ -108,5 +108,6 @@ function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '503' || target?.endsWith(backendFullMark) === true) return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';
+  // A rejected connection that had a backend has it as its target. The name of a backend is `b` and a number.
   return target?.startsWith('b') ? 'InvalidBackend' : 'NoRoute';
 }

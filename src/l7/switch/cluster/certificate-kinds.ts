@@ -23,7 +23,7 @@ export const servedCertificates: CertificateKind<Certificate> = {
   },
 };
 
-/** The CA certificates with which backend servers are verified. */
+/** The CA certificates with which backend servers and client certificates are verified. */
 export const caCertificates: CertificateKind<{ readonly pem: string }> = {
   type: configMapType,
   keepsLastGood: false,

@@ -239,6 +239,7 @@ export function followSwitchKinds(
       if (!isEqualJson(oldView, newView)) listener.onOther();
     }),
     follow(listenerSets, (before, after) => {
+      // The outline leaves out the status, except for the condition `Accepted`.
       const [oldView, newView] = [before, after].map((set) => set && listenerSetOutline(set));
       if (!isEqualJson(oldView, newView)) listener.onOther();
     }),

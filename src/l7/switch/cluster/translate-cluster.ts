@@ -69,6 +69,7 @@ export function translateCluster(
     ...objects,
     ...certificateRightsOf(objects),
     ports: listPorts(objects, reachable),
+    // In a cluster, directors apply SNAT unless a Gateway asks to keep client addresses.
     hasSourceNat: true,
     wantsClientAddresses: (gateway) =>
       keepsClientAddresses(gateway, clientPreservingMethod(gateway, addressPools)),
@@ -191,7 +192,8 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
         listeners: validateListeners(gateway, { hasSwitches: true })
           .filter(reservesHosts)
           .filter(({ listener }) => listener.port === port && needsSwitch(listener))
-          // A closed listener keeps its hostname from wider listeners, but serves nobody.
+          // A listener with a problem is closed: it serves nobody, but keeps the requests for its hosts from listeners
+          // with wider hostnames.
           .map(({ listener: { name }, problem }) => ({ gateway, name, isClosed: problem !== undefined })),
         drainMs: defaultDrainSettings.timeoutMs,
       };

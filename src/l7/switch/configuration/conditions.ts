@@ -51,6 +51,10 @@ export function withPathVariable(
     : undefined;
 }
 
+/**
+ * Returns the ACL that compares a header or parameter with a value. With `isOpenEnded`, the pattern needs to match only
+ * the beginning.
+ */
 function testValue(sample: string, { type, value, isOpenEnded }: ValueMatch): readonly string[] {
   if (isOpenEnded) return [`{ ${sample} -m reg '${compilePattern(value).openSource}' }`];
   return type === 'Exact' ? [`{ ${sample},base64 -m str ${toBase64(value)} }`] : testPattern(sample, value);

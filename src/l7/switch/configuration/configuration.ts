@@ -70,6 +70,7 @@ export function formatConfiguration(
   settings: ProcessSettings,
   configurationHash: string,
 ): string {
+  // `expectedConnections` is HAProxy's approximate capacity, from which the limits of open requests are derived.
   const { socket, uid, maxConnections, expectedConnections = maxConnections, extraFiles = 0 } = settings;
   const usesLua = needsLua(backends);
   return [
@@ -105,7 +106,8 @@ export function formatConfiguration(
       'noreuseport',
       ...(settings.threads === undefined ? [] : [`nbthread ${settings.threads}`]),
       ...(maxConnections === undefined ? [] : [`maxconn ${maxConnections}`]),
-      // HAProxy allows itself two file descriptors for each connection and pipe. It opens no pipes without splicing.
+      // HAProxy allows itself two file descriptors for each connection and pipe. It opens no pipes without splicing, so
+      // `maxpipes` reserves the `extraFiles` descriptors that HTTP/2 and authorization requests need.
       ...(extraFiles < 2 ? [] : [`maxpipes ${Math.floor(extraFiles / 2)}`]),
       // This variable turns the limits of open requests on, if backends with different servers share this HAProxy.
       `set-var ${formatLimitsVariable(backends)}`,

@@ -45,7 +45,10 @@ export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly strin
   ];
 }
 
-/** An origin has only letters, digits and `-.:/*`. */
+/**
+ * Returns the regular expression for an allowed origin. An origin has only letters, digits and `-.:/*`, so only its
+ * dots need escaping.
+ */
 function patternOf(origin: string, { isWildcardOneLabel = false }: HttpFilterSettings<'CORS'>): string {
   if (origin === 'null') return origin;
   if (origin === '*') return '[!-~]{1,300}';

@@ -78,6 +78,7 @@ function formatSignIn({ signIn, returnParameter = 'rd' }: AuthSubrequest): strin
   return `${signIn}${signIn.includes('?') ? '&' : '?'}${returnParameter}=$escaped_url`;
 }
 
+/** The backend sections of HAProxy's configuration, each with its directives. */
 type Sections = readonly { readonly lines: readonly string[] }[];
 
 /**

@@ -35,13 +35,13 @@ const unmapSource = `tcp-request session set-src ${unmapIpv4Address('src')}`;
 
 /**
  * Returns the frontend section of a listener. It routes either each HTTP request (`Request`), or each TLS connection by
- * its SNI (`Name`). `streamTenants` are the namespaces with a GRPCRoute at this listener.
+ * its SNI (`Name`). `grpcTenants` are the namespaces with a GRPCRoute at this listener.
  */
 export function formatFrontend(
   listener: Listener,
   { number, conditionLists, settings }: FrontendOptions,
 ): readonly string[] {
-  const { port, binds, wildcardLabels, tls, routesBy, socket, trustedProxies, streamTenants } = listener;
+  const { port, binds, wildcardLabels, tls, routesBy, socket, trustedProxies, grpcTenants } = listener;
   const tlsOptions = formatTls(listener, number, settings);
   const trustsProxies = trustedProxies.length > 0;
   const routing = {
@@ -49,17 +49,20 @@ export function formatFrontend(
     wildcardLabels,
     conditionLists,
     trustsProxies,
-    hasStreams: streamTenants.length > 0,
+    hasStreams: grpcTenants.length > 0,
     // The limit of open requests of one namespace for rules without timeouts.
     maxUntimed: untimedQuota(settings.maxConnections),
+    // Whether the hosts of the port are divided among several listeners.
     isShared: tls?.isShared === true,
   };
   return [
     ...(routesBy === 'Name'
-      ? [...withoutHttp, `unique-id-format ${settings.handOverKey}`]
-      : [...relaxParser, noDelay]),
+      ? // A frontend that hands a connection over to another sends the key as the unique ID of the PROXY protocol.
+        [...withoutHttp, `unique-id-format ${settings.handOverKey}`]
+      : // `relaxParser` lets HTTP/1 clients send raw UTF-8 in a query.
+        [...relaxParser, noDelay]),
     ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${tlsOptions}`),
-    ...declareGrpcNamespaces(streamTenants),
+    ...declareGrpcNamespaces(grpcTenants),
     ...formatLogging(listener, settings),
     ...trustedProxies.map((network) => `acl trusted src ${network}`),
     ...(socket === undefined ? formatConnectionLimits(listener, settings) : []),

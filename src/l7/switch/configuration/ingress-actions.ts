@@ -33,7 +33,8 @@ export function formatIngressHeaders(trustsProxies: boolean): readonly string[] 
   const add = (name: string, sample: string, mayExist = trustsProxies): string =>
     `http-request add-header ${name} %[${sample}]${mayExist ? ` if !{ req.fhdr(${name}) -m found }` : ''}`;
   return [
-    // `txn.unusual` is set for a request that has failed the frontend's quick test. No other request has such a header.
+    // This removes further headers about the client that a server could trust. Only a request that has failed the
+    // frontend's quick test for ordinary requests can have one, and `txn.unusual` is set for it.
     `http-request del-header '^${nginxClientHeaderPattern}$' -m reg if { var(txn.unusual) -m found }`,
     ...(trustsProxies ? ['http-request set-var(txn.client,ifnotset) src'] : []),
     add('x-real-ip', trustsProxies ? 'var(txn.client)' : 'src'),

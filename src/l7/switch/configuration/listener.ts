@@ -18,8 +18,8 @@ export interface Listener {
   /** The socket on which another listener hands over connections, or undefined if clients connect directly. */
   readonly socket: string | undefined;
   /**
-   * The handover socket that it would have if its port also had listeners of another TLS mode. Workers from before a
-   * reload may still use it.
+   * The handover socket that this listener would have if its port also had listeners of another TLS mode. HAProxy
+   * workers from before a reload may still use it.
    */
   readonly formerSocket?: string | undefined;
   /** Undefined if the listener has no connection limit of its own. */
@@ -30,8 +30,11 @@ export interface Listener {
   readonly trustedProxies: readonly string[];
   /** The proxies that must send the PROXY protocol. @default none */
   readonly proxySenders?: readonly Cidr[];
-  /** The short names of the namespaces with a GRPCRoute here. Their clients may be idle in the middle of a request. */
-  readonly streamTenants: readonly string[];
+  /**
+   * The namespaces with a GRPCRoute on this listener, by the short names that stand for them in HAProxy's route map.
+   * Their clients may be idle in the middle of a request, and so get a longer timeout.
+   */
+  readonly grpcTenants: readonly string[];
 }
 
 export interface ListenerTls {
@@ -61,7 +64,11 @@ export interface ProcessSettings {
   readonly threads?: number | undefined;
   /** The global connection limit. If undefined, it follows from the limit of open files. */
   readonly maxConnections: number | undefined;
-  /** About how many connections HAProxy takes. @default maxConnections */
+  /**
+   * The connection capacity from which the limits on open requests are derived: `maxConnections`, or else an estimate
+   * from the limit of open files.
+   * @default maxConnections
+   */
   readonly expectedConnections?: number | undefined;
   /**
    * The file descriptors beyond two for each connection, for HTTP/2 requests and for requests to authorization servers.

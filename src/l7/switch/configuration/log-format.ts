@@ -12,8 +12,10 @@ const fields = {
   forwardedFor: '%[var(txn.client)]',
   frontend: '%f',
   backend: '%b',
+  // The name of HAProxy's entry for the server.
   slot: '%s',
-  // The chosen backend and rule, as `BACKEND@TAG@TENANT`.
+  // The chosen backend and rule, as `BACKEND@TAG@TENANT`. The tag is a short name of the rule, and the tenant one of
+  // its namespace.
   target: '%[var(txn.to)]',
   serverAddress: '%si',
   serverPort: '%sp',
@@ -75,9 +77,9 @@ export function formatLogging(
 }
 
 /**
- * Returns the first word of each log line, without which the line is ignored. It is derived from a secret, so other
- * programs of the host cannot forge lines, and from the fields, so lines of old workers with another format are not
- * misread.
+ * Returns the first word of each log line, without which the line is ignored. It is derived from `handOverKey`, the
+ * secret of this HAProxy, so other programs of the host cannot forge lines. It is also derived from the fields, so
+ * lines of old workers with another format are not misread.
  */
 export function logToken(handOverKey: string): string {
   return createHash('sha256')

@@ -14,7 +14,10 @@
  */
 const limitsVariable = 'proc.shared';
 
-/** Returns the variable with its value, as `set-var` and the command `set var` take them. */
+/**
+ * Returns the variable with its value, as `set-var` and the command `set var` take them. Backends with the same `pool`
+ * have the same servers.
+ */
 export function formatLimitsVariable(backends: readonly { readonly pool?: string | undefined }[]): string {
   const first = backends.find(({ pool: key }) => key !== undefined)?.pool;
   return `${limitsVariable} bool(${backends.some(({ pool: key = first }) => key !== first)})`;

@@ -1,6 +1,7 @@
 /**
- * The rate limits and body sizes of Ingresses. They use HAProxy's stick counter 1. Its only other use is for rules
- * without timeouts, which no Ingress has. Counters beyond the third would need HAProxy 2.8.
+ * The rate limits and body size limits of Ingresses, as HAProxy directives. They use HAProxy's stick counter 1. That
+ * counter is otherwise used only for route rules without timeouts, which no Ingress has. Counters beyond the third
+ * would need HAProxy 2.8.
  */
 import { hash } from 'node:crypto';
 import type { IngressActions, RateLimit, RequestRate } from '#api';

@@ -4,7 +4,7 @@ import { normalizeTarget, ordinaryTarget } from './request-target.ts';
 export interface RequestInput {
   readonly port: number;
   readonly scheme: 'http' | 'https';
-  /** Whether the frontend has an ACL `trusted`. */
+  /** Whether the frontend has the ACL `trusted`, which matches the proxies whose X-Forwarded headers are believed. */
   readonly trustsProxies: boolean;
   /** Whether clients may have a certificate. @default false */
   readonly checksClients?: boolean;
@@ -37,8 +37,8 @@ export function requestRules(input: RequestInput, earlyRules: readonly string[])
     ['http-request', action, 'if !ordinary', ...tests].join(' ');
   const reject = (...tests: readonly string[]) => unlessOrdinary('deny deny_status 400', ...tests);
   const isWebSocket = '{ var(txn.websocket) -m bool }';
-  const originHeaders = [`x-forwarded-proto ${scheme}`, `x-forwarded-port ${port}`];
-  const clientHeaders = ['x-forwarded-for %[src]', ...originHeaders];
+  const schemeAndPortHeaders = [`x-forwarded-proto ${scheme}`, `x-forwarded-port ${port}`];
+  const clientHeaders = ['x-forwarded-for %[src]', ...schemeAndPortHeaders];
   // The name of this header matches `clientHeaderPattern`, so a client cannot forge it, even on a listener without
   // client certificates.
   const certificateRules =
@@ -81,7 +81,7 @@ export function requestRules(input: RequestInput, earlyRules: readonly string[])
       ? [
           ...trustedProxyRules,
           ...setForwardedOrigin(scheme),
-          ...originHeaders.map((header) => `http-request set-header ${header}${unlessForwarded}`),
+          ...schemeAndPortHeaders.map((header) => `http-request set-header ${header}${unlessForwarded}`),
         ]
       : // Only the L7 switch may identify the client. This also removes what was added above.
         [
@@ -207,4 +207,5 @@ function setForwardedOrigin(scheme: 'http' | 'https'): readonly string[] {
   ];
 }
 
+/** A condition that holds unless a trusted proxy has reported the client's scheme. */
 const unlessForwarded = ' if !{ var(txn.told) -m bool }';

@@ -5,7 +5,7 @@ import { toPercentages } from '../routes/share.ts';
 import { Tally, type UseDelta } from '../routes/tally.ts';
 import { formatCondition } from './conditions.ts';
 
-/** The backends that share the requests of a match, by number. */
+/** The backends that share the requests of a match, each with its number in HAProxy's configuration and its weight. */
 export type Shares = readonly {
   readonly backend: number;
   readonly weight: number;
@@ -20,15 +20,18 @@ export type Shares = readonly {
 /** Begins the tag of a protected rule, which turns some clients away, for example by a login. */
 export const protectedMark = '~';
 
-/** A list of conditions as it appears in the configuration. Many decisions can share it. */
+/**
+ * The conditions of a `Decision`, such as tests of headers, as they appear in HAProxy's configuration. A decision says
+ * how the requests for one host and path are routed. Many decisions can share one list.
+ */
 export interface ConditionList {
   /** The ACL tests of each condition. */
   readonly conditions: readonly (readonly string[])[];
   /** The listeners that have a path with this list. Requests to other listeners do not evaluate it. */
   readonly listeners: ReadonlySet<number>;
   /**
-   * Whether the list tests the path, and leads to a protected rule. It then also runs for the lenient interpretation of
-   * the path.
+   * Whether the list tests the path, and leads to a protected rule. It then also runs for the path as a lenient server
+   * might interpret it, so that another spelling of the path cannot bypass the protection.
    */
   readonly hasProtectedRule?: boolean;
   /**
@@ -237,7 +240,9 @@ export function listEntries(rows: readonly Pick<MapRow<unknown>, 'entries'>[]): 
   return rows.flatMap(({ entries }) => entries);
 }
 
-/** Returns the tables of a listener, ordered by host. */
+/**
+ * Returns the table of each host of a listener, which has the decision for each path. The tables are ordered by host.
+ */
 export function listTables<Outcome>(
   rows: readonly MapRow<Outcome>[],
   listener: number,

@@ -30,6 +30,7 @@ const defaultWildcardDepths = [3, 2];
 
 interface RoutingInput {
   readonly listener: number;
+  /** For each wildcard host of the listener, how many labels follow its `*`. */
   readonly wildcardLabels: readonly number[];
   readonly conditionLists: readonly ConditionList[];
   /** Whether the hosts of a port with TLS are divided among several listeners. */
@@ -72,13 +73,14 @@ const findDecision = (...keyParts: Parameters<typeof keyOf>) => lookUp(keyOf(...
 const findInLowerCase = (...keyParts: Parameters<typeof keyOf>) =>
   lookUp(`${keyOf(...keyParts)},lower`, 'map_beg');
 
-/** Must precede all other rules for requests. */
+/** Sets `txn.asked`. It must precede all other rules for requests. */
 export const setRequestedHost = 'http-request set-var(txn.asked) req.fhdr(host),host_only,lower,rtrim(.)';
 
 /**
  * The fast path: sets `txn.host`, and ends the rules for an ordinary request to a path with no conditions and one or
- * two backends. A host that a route names literally takes only one lookup: the map has paths only for hosts that
- * `findHost` would find, so that step can be skipped.
+ * two backends. The ACL `ordinary` (`request-rules.ts`) matches a request in which no check would reject or change
+ * anything. A host that a route names literally takes only one lookup: the map has paths only for hosts that `findHost`
+ * would find, so that step can be skipped.
  */
 export function earlyRules(input: RoutingInput): readonly string[] {
   const { listener, isShared, hasStreams, trustsProxies } = input;

@@ -75,17 +75,18 @@ const bufferBody = [
 
 /**
  * A request with the variable `txn.alone` gets a server connection of its own, for three reasons:
- * - The relaxed parser passes on malformed trailers, which no rule can see. A server might take a part of one for
- *   another request.
+ * - HAProxy's HTTP parser, which we relax with `accept-invalid-http-request`, passes on malformed trailers, which no
+ *   rule can see. A server might take a part of one for another request.
  * - HAProxy reuses a connection after an HTTP/2 client has aborted its upload, so the next request, from any client,
  *   would become part of that body.
  * - If a reused connection breaks, HAProxy sends no status, which tells the client to repeat the request. Before 3.0 it
- *   does so for all but the first request of an HTTP/1.1 client, so a new connection would not help. No
- *   setting up to 3.4 changes this (`abort_keep_alive` in its http_ana.c), so a policy can only accept it.
+ *   does so for all but the first request of an HTTP/1.1 client, so a new connection would not help. No setting up to
+ *   3.4 changes this (`abort_keep_alive` in its http_ana.c), so a BalancingPolicy can only accept it
+ *   (`reuseConnections: Always`).
  *
  * An NTLM or Negotiate login belongs to the server connection, so that connection must stay open and with its client.
- * HAProxy sees to this only after a 401, which a Kerberos client need not wait for. From 3.0, a client with a login gets
- * a pool of its own. Earlier versions close the connection instead, except for NTLM, which always includes a 401.
+ * HAProxy sees to this only after a 401, which a Kerberos client need not wait for. From 3.0, a client with a login
+ * gets a pool of its own. Earlier versions close the connection instead, except for NTLM, which always includes a 401.
  */
 function chooseConnection(lines: readonly string[]): readonly string[] {
   return [

@@ -9,8 +9,9 @@ export const streamTimeoutLine = `timeout server ${streamTimeout}`;
 /** The ACL for a request to any route of a namespace with a GRPCRoute on this port. */
 export const grpcNamespaceAcl = 'beside_streams';
 /**
- * The short name of the request's namespace. `txn.to` has the form `BACKEND@TAG@TENANT`, and all backends of a decision
- * have the same tenant.
+ * The HAProxy expression for the short name of the request's namespace, which is called its tenant. The variable
+ * `txn.to` holds the result of the route lookup in the form `BACKEND@TAG@TENANT`. All backends that a host and path can
+ * lead to have the same tenant.
  */
 const tenantOfRequest = 'var(txn.to),field(3,@)';
 
@@ -46,8 +47,9 @@ export function untimedQuota(maxConnections = 8000): number {
 }
 
 /**
- * Only a frontend can set the client's timeout, so these rules follow the choice of the backend. A request beyond the
- * quota is served with the usual timeouts.
+ * Returns the frontend's rules that remove the client timeout for route rules without timeouts, and lengthen it for
+ * gRPC streams. Only a frontend can set that timeout, so these rules follow the choice of the backend. A request beyond
+ * its namespace's quota (`maxUntimed`) is served with the usual timeouts.
  */
 export function liftClientTimeouts({
   hasStreams,
@@ -75,7 +77,7 @@ export function liftClientTimeouts({
   ];
 }
 
-/** Whether a rule lifts the timeouts of its clients. */
+/** Whether a route rule has the request timeout `0s`, which also lifts the timeouts of its clients. */
 export function isUntimed(timeouts: HttpRouteRule['timeouts']): boolean {
   return timeouts?.request !== undefined && parseDuration(timeouts.request) === 0;
 }

@@ -159,8 +159,8 @@ export function withServersOf(
 }
 
 /**
- * Shrinks mostly empty sections to free memory after many servers have gone. A section that hashes to its slots is
- * never that empty.
+ * Shrinks mostly empty sections to free memory after many servers have gone. The section of a backend that balances by
+ * a hash is never that empty, because its slot count follows its servers.
  */
 export function shrinkSections(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
   const serversOf = ({ slots }: BackendAllocation) => slots.filter((server) => server !== undefined);

@@ -14,11 +14,14 @@ type UsedResources = Pick<
   DesiredSwitchState,
   'allocations' | 'rules' | 'serving' | 'leaving' | 'limitedNamespaces'
 >;
+/** Counts the uses of each pair of a server and its drain timeout. */
 type Drains = Tally<readonly [server: string, drainMs: number]>;
 
 /**
- * Tracks which backends, rules and servers the matches of routes use, and gives the backends their numbers. Each
- * `Tally` counts the uses of its values, and drops a value with its last use.
+ * Tracks which backends, rules and servers the matches of routes use, and gives each backend a section. A *section* is
+ * a numbered `backend` block of HAProxy's configuration, and its *slots* are its `server` lines. An *allocation* says
+ * which backend and servers occupy a section. Each `Tally` counts the uses of its values, and drops a value with its
+ * last use.
  */
 export class BackendUses {
   readonly #backends = new Tally<Backend>();
@@ -45,7 +48,7 @@ export class BackendUses {
       leaving: new Map(),
       limitedNamespaces: new Map(),
     };
-    this.#index([], allocations);
+    this.#updateIndexes([], allocations);
   }
 
   /** Whether these are the last allocations, apart from their weights. */
@@ -60,10 +63,12 @@ export class BackendUses {
     );
   }
 
+  /** Whether the server is in a slot of any section. */
   isServed(server: string): boolean {
     return this.#serversInSlots.values.has(server);
   }
 
+  /** Returns the number of the backend's section, counted from 1, or 0 if it has none. */
   numberOf({ key }: Backend): number {
     return this.#numbers.get(key) ?? 0;
   }
@@ -97,11 +102,12 @@ export class BackendUses {
       .flatMap((key) => this.#backends.values.get(key) ?? [])
       .map((backend) => quota?.apply(backend) ?? backend);
     const numbers = touched.flatMap((key) => this.#numbers.get(key) ?? []);
+    // Surplus free sections are removed. Under a quota, mostly empty sections also lose slots, which frees memory.
     const allocated = releaseSections(
       allocateBackends(before, backends, this.#isFirstCommit ? undefined : numbers),
     );
     const allocations = quota === undefined ? allocated : shrinkSections(allocated);
-    this.#index(before, allocations);
+    this.#updateIndexes(before, allocations);
     this.#isFirstCommit = false;
     this.#last = {
       allocations,
@@ -113,7 +119,7 @@ export class BackendUses {
     return this.#last;
   }
 
-  #index(before: readonly BackendAllocation[], after: readonly BackendAllocation[]): void {
+  #updateIndexes(before: readonly BackendAllocation[], after: readonly BackendAllocation[]): void {
     const count = (allocation: BackendAllocation | undefined, step: UseDelta): void => {
       for (const server of allocation?.slots ?? [])
         if (server !== undefined) this.#serversInSlots.count(server, true, step);

@@ -37,18 +37,22 @@ import { findTargetChanges, type TargetChanges } from './explain-filters.ts';
 export interface Backend {
   readonly key: string;
   /**
-   * The key of its `FoundServers`. Backends that differ only in their directives have the same pool, and share the
-   * weights of its servers.
+   * Identifies its group of servers: it is the key of its `FoundServers`. Backends that differ only in their directives
+   * have the same pool, and share the weights of its servers.
    */
   readonly pool?: string;
   /** The display name, such as `RealServer default/web:80`. It is empty for a handover to another listener. */
   readonly name: string;
   readonly object?: ObjectRef;
+  /** The directives of its `backend` section in HAProxy's configuration. */
   readonly lines: readonly string[];
   /** `198.51.100.11:8080`, sorted. */
   readonly servers: readonly string[];
   readonly weights?: BackendSection['weights'];
-  /** Whether values are hashed to slots, so that a server needs the same slot on every L7 switch. */
+  /**
+   * Whether it balances by a hash, which HAProxy maps to a server slot (a `server` line). A server then needs the same
+   * slot on every L7 switch.
+   */
   readonly isHashed?: boolean;
   /** The name of its persistence cookie. */
   readonly cookie?: string | undefined;
@@ -273,7 +277,8 @@ function shareRequests(
       };
     const { policy, scheme } = context;
     const isHttp2 = isGrpc || servers.isHttp2 === true;
-    // The cookie is derived from the backend's name. Its key changes with the policy, which would break all sessions.
+    // The cookie is derived from the backend's name and not from its key. The key changes with the policy, which would
+    // break all sessions.
     const balancing = policy && formatBalancing(policy, { backend: servers.name, scheme });
     const lines = [
       ...ruleLines,

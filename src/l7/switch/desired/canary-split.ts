@@ -10,7 +10,9 @@ export type Variant = Pick<RouteMatch<Outcome>, 'variant' | 'outcome'>;
 
 /**
  * Divides the requests of a rule between its main backend and its canary. The conditions are the same whatever the
- * weights and pods are, and only their outcomes change, because a change of conditions needs a reload.
+ * weights and pods are, and only their outcomes change, because a change of conditions needs a reload. The canary's
+ * `tests` are header matches that send a request to one of the two, and it gets `weight` out of `total` of the other
+ * requests.
  * @param servers those of the canary
  * @param weigh returns the outcome of the rule with other weights
  * @returns the variants in their order. The last has no condition.
@@ -36,8 +38,8 @@ export function splitForCanary(
     outcome: giveCanary(isForCanary ? partsPerSplit : 0),
   }));
   if (total === partsPerSplit) return [...testVariants, { outcome: giveCanary(weight) }];
-  // A split has only `partsPerSplit` steps. For a finer weight, one in `partsPerSplit` requests is drawn at random and gets a
-  // split of its own.
+  // A split has only `partsPerSplit` steps. For a finer weight, one in `partsPerSplit` requests is drawn at random and
+  // gets a split of its own (`drawn`). All other requests get the split `usual`.
   const { drawn, usual } = divideFinely(weight / total);
   return [
     ...testVariants,

@@ -8,6 +8,7 @@ import type { DesiredSwitchState } from './desired-state.ts';
 /**
  * Describes the routes, ordered by host and path, in lines such as
  * `port 80 www.example.org/cart/… with version=two: RealServer default/cart:80`.
+ * `rows` are the entries of HAProxy's route map. A *share* is one backend of a rule, with its weight.
  */
 export function describeRoutes({
   configuration,

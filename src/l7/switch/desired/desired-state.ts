@@ -19,7 +19,7 @@ export interface DesiredSwitchState {
   readonly rows: readonly MapRow<readonly NamedShare[]>[];
   /** The rules by their tags, the short names that the entries of the map use. */
   readonly rules: ReadonlyMap<string, RuleName>;
-  /** The backend sections of HAProxy, and the backend that occupies each. */
+  /** The backend sections of HAProxy's configuration, and the backend that occupies each. */
   readonly allocations: readonly BackendAllocation[];
   /** The certificates and their keys in PEM, by `NAMESPACE/SECRET`. */
   readonly certificates: ReadonlyMap<string, string>;
@@ -74,7 +74,7 @@ export function describeListener(
     keepsClientAddress,
     proxySenders,
   }: RoutedPort,
-  routeSettings: Pick<Listener, 'wildcardLabels' | 'streamTenants'>,
+  routeSettings: Pick<Listener, 'wildcardLabels' | 'grpcTenants'>,
 ): Listener {
   return {
     name,
@@ -93,8 +93,9 @@ export function describeListener(
 }
 
 /**
- * `certificates` is keyed by the hostname of each listener of the port. A name stays only with the most specific
- * listener that matches it.
+ * Lists the certificates that a port presents. `certificates` is keyed by the hostname of each listener of the port. A
+ * certificate serves one of its host names only for the most specific listener that matches that name. A wildcard
+ * certificate leaves out (`except`) the exact hosts whose listeners have certificates of their own.
  */
 function describeTls(certificates: NonNullable<RoutedPort['certificates']>): ListenerTls {
   const names = new Set(certificates.keys());

@@ -1,4 +1,4 @@
-/** Computes what the directives of `configuration/filters.ts` make of the target of one request. */
+/** Computes what the directives of `configuration/filters.ts` make of the target of one request, which is its URL. */
 import {
   captureGroup,
   parseTemplate,
@@ -75,6 +75,10 @@ export function explainTarget(
   return { rewrite: host + expand(template, target).replace(/^\/?/, '/') };
 }
 
+/**
+ * Fills in the template of an Ingress's rewrite or redirect (`location`) with nginx's variables, and with the groups
+ * that `pattern` captures in the path.
+ */
 function expand(
   {
     location,

@@ -79,6 +79,9 @@ export function explainRequest(
   return preferences.find(({ length }) => length > 0) ?? explanations;
 }
 
+/**
+ * The paths of one host. The outcome of a rule is a list of `NamedShare`: its backends by name, each with its weight.
+ */
 type Table = HostTable<readonly NamedShare[]>;
 type PathDecision = FoundDecision<readonly NamedShare[]>;
 type RuleExplanation = Omit<RouteExplanation, 'listener' | 'hostname'>;
@@ -143,8 +146,8 @@ function explainDecision(
       };
     if (request.path !== sentRequest.path && isAlwaysTrue(findUnmetTests(condition, sentRequest)))
       return { path, skipped, refusal: '400: a rule matches this path only with its "." segments' };
-    // The random draw that refines a canary's weight is not listed as a skipped rule. The description of the canary has
-    // that weight.
+    // A canary's weight may need a second, random test (`isDrawn`) to be exact. That test is not listed as a skipped
+    // rule, because the description of the canary already has its weight.
     if (!unmetCondition.isDrawn) skipped.push(describeRule(outcome, unmetCondition));
   }
   return decision.otherwise === undefined
@@ -165,6 +168,7 @@ function findProtectedVariant(
   find: (path: string) => PathDecision | undefined,
 ): string | undefined {
   const ownDecision = find(request.path)?.decision;
+  // `lax` is the path as a lenient server reads it: normalised, without `;` parameters and repeated separators.
   const [lax, merged] = [toLaxPath(request.path), mergeSlashes(request.path)];
   for (const path of merged === undefined ? [lax] : [lax, merged]) {
     const other = find(path);

@@ -8,6 +8,7 @@ import type { WeightedBackend } from './backends.ts';
 import { describeListener } from './desired-state.ts';
 import type { Matches, RoutedPort } from './port-layers.ts';
 
+/** Where a route sends a request that it matches: its backends with their weights. */
 type Outcome = readonly WeightedBackend[];
 
 /**
@@ -23,7 +24,7 @@ export class FrontendRoutes {
   readonly #listenerHostnames: ReadonlySet<string> | undefined;
   /** The depths of the frontend's wildcard hosts, such as 2 for `*.example.org`. */
   readonly #wildcardLabels = new Tally<number>();
-  /** The short names of the namespaces that have gRPC backends here. */
+  /** The namespaces that have gRPC backends here. Each is a tenant, which has a short identifier in the route map. */
   readonly #grpcTenants = new Tally<string>();
   #listener: Listener | undefined;
 
@@ -76,7 +77,7 @@ export class FrontendRoutes {
     if (this.#listener === undefined || isChanged)
       this.#listener = describeListener(this.port, {
         wildcardLabels: [...this.#wildcardLabels.values.values()].toSorted((a, b) => a - b),
-        streamTenants: [...this.#grpcTenants.values.keys()].toSorted(),
+        grpcTenants: [...this.#grpcTenants.values.keys()].toSorted(),
       });
     return this.#listener;
   }

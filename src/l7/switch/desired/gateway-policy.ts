@@ -30,7 +30,10 @@ export function requestPolicyOf(
   };
 }
 
-/** Returns the senders of the PROXY protocol in a policy, or undefined if it has none or they are rejected. */
+/**
+ * Returns the networks from which a policy accepts the PROXY protocol (`proxyProtocolFrom`), or undefined if it has
+ * none or they are rejected.
+ */
 export function findProxySenders(
   policy: RequestPolicy | undefined,
   context: ClusterNetworkContext,

@@ -30,10 +30,12 @@ export function findDnsServers(
   // A server with an address of each family must not count twice.
   const [family] = allowed.map(ipFamily).toSorted();
   const servers = allowed.filter((ip) => ipFamily(ip) === family).map((ip) => ({ ip, port }));
-  const missed = rejectedAddresses.filter((ip) => family === undefined || ipFamily(ip) === family);
+  const forbiddenAddresses = rejectedAddresses.filter(
+    (ip) => family === undefined || ipFamily(ip) === family,
+  );
   return {
     endpoints: { name: backendNameOf({ object, port }), object, servers },
-    use: { name, addresses, object, port, missed },
+    use: { name, addresses, object, port, missed: forbiddenAddresses },
   };
 }
 
@@ -69,11 +71,11 @@ export function reportDnsProblems(names: readonly DnsNameUse[]): readonly (reado
 const formatBackend = ({ object }: DnsNameUse): string => `${object.kind} ${objectKey(object)}`;
 
 function describeProblem(
-  { name, addresses, object, port, missed }: DnsNameUse,
+  { name, addresses, object, port, missed: forbiddenAddresses }: DnsNameUse,
   addressText: string,
 ): string | undefined {
   const start = `${name} resolves to`;
-  if (missed.length === 0) return addresses?.length === 0 ? `${start} no address.` : undefined;
+  if (forbiddenAddresses.length === 0) return addresses?.length === 0 ? `${start} no address.` : undefined;
   return (
     `${start} ${addressText}, which namespace ${object.namespace} may not use on port ${port}. A server must lie in the ` +
     'realServerCIDRs of an AddressPool, and must be no reserved address or control port.'

@@ -151,6 +151,7 @@ export function openPorts(
 export function clientCasOf(
   gateway: GatewayRecord,
   listener: GatewayListener,
+  // `rights` has the ReferenceGrants and the quota of certificates, which decide what a listener may use.
   rights: CertificateRights,
 ): readonly string[] {
   return findClientCaRefs(gateway, listener, rights).filter((ref) => typeof ref === 'string');

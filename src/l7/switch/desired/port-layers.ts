@@ -11,7 +11,12 @@ export type Matches = readonly RouteMatch<readonly WeightedBackend[]>[];
 /** `Terminate` and `Passthrough` are the modes of a TLS listener, which forwards connections instead of requests. */
 export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
 
-/** An HAProxy frontend for the requests or connections of a port. */
+/**
+ * An HAProxy frontend for the requests or connections of a port. `routesBy` says whether it routes each HTTP `Request`,
+ * or each TLS connection by its SNI (`Name`). `socket` is where another frontend hands connections over to it.
+ * `formerSocket` is the one that it would have beside listeners of another mode, and that workers from before a reload
+ * may still use.
+ */
 export interface RoutedPort extends Pick<
   Listener,
   'routesBy' | 'socket' | 'formerSocket' | 'keepsClientAddress' | 'proxySenders'

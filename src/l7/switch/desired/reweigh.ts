@@ -1,8 +1,11 @@
 import type { DesiredSwitchState } from './desired-state.ts';
 import type { WeightOf } from './weighted-pools.ts';
 
-/** Returns the same desired state with the current server weights. */
-export function reweigh<State extends Pick<DesiredSwitchState, 'allocations' | 'configuration'>>(
+/**
+ * Returns the same desired state with the current load-based weights of its servers. `allocations` are the `backend`
+ * sections of HAProxy's configuration, and a `pool` is the group of servers whose weights are computed together.
+ */
+export function withCurrentWeights<State extends Pick<DesiredSwitchState, 'allocations' | 'configuration'>>(
   desired: State,
   weightOf: WeightOf,
 ): State {

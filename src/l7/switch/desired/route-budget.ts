@@ -28,6 +28,7 @@ export class RouteBudget implements GatewayUsage {
     this.namespaces = new Set(namespaces);
   }
 
+  /** The bound, in the units of the quotas, such as entries of HAProxy's route map. */
   get size(): RouteSize {
     return this.#used;
   }

@@ -43,7 +43,7 @@ export interface ServerLookup {
   readonly checks: ServerChoice['checks'];
   /** The servers that have load-based weights. */
   readonly pools: readonly WeightedPool[];
-  /** The CA certificates that the servers are verified with: the file and its PEM. */
+  /** The CA certificates that verify the servers, and the client certificate for them: each as its file and its PEM. */
   readonly caCertificates: readonly (readonly [string, string])[];
   /** Health checks that cannot run. */
   readonly rejections: readonly Rejection[];
@@ -254,6 +254,7 @@ class ServerFinder {
     const { addresses = [], port = listenerPort, healthCheck } = policy?.spec.sorryServer ?? {};
     const servers = addresses
       .map((ip) => ({ ip, port }))
+      // A sorry server is left out unless the namespace may use its address and port as a server.
       .filter((server) => this.#objects.mayServe(namespace, server));
     if (servers.length === 0) return undefined;
     const id = `sorry ${servers.map((server) => formatSocket(server.ip, server.port)).join()}`;

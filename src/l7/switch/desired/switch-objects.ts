@@ -27,7 +27,7 @@ export interface SwitchObjects
    * rejected.
    */
   proxySendersOf(gateway: GatewayRecord): readonly Cidr[] | undefined;
-  /** The Gateways whose routes count towards the quotas even if they have no port. */
+  /** Gateways whose routes count towards `quotas`, even if the Gateway has no entry in `ports`. */
   readonly gateways?: readonly GatewayRecord[];
   /** @default defaultQuotas */
   readonly quotas?: Quotas | undefined;
@@ -41,12 +41,18 @@ export interface SwitchObjects
   balancingPolicy(key: string): BalancingPolicyResource | undefined;
   /** Returns undefined if the Secret has no usable certificate. */
   certificate(secret: string): Certificate | undefined;
-  /** Returns the users of a Secret, or a sentence that says why it cannot be used. */
+  /**
+   * Returns the users in a Secret for basic authentication, with their password hashes, or a sentence that says why the
+   * Secret cannot be used.
+   */
   readonly passwords?: (secret: string) => Passwords | string | undefined;
   readonly problemOfCaCertificates: ProblemOfCaCertificates;
   /** CA certificates in PEM. @param key a ConfigMap, or `System` */
   caCertificates(key: string): string | undefined;
-  /** Returns only addresses that may receive traffic, or undefined if the backend cannot be used. */
+  /**
+   * Returns only addresses that may receive traffic, or undefined if the backend cannot be used.
+   * @param drainsOnCordon whether the pods of a cordoned node are drained
+   */
   endpointsOf(backend: FoundBackend, drainsOnCordon: boolean): Endpoints | undefined;
   /**
    * Whether a namespace may use this address as a server that is not a pod: a sorry server, or an address of a DNS
@@ -92,7 +98,7 @@ export interface Endpoints {
 
 export interface Endpoint extends ServerAddress {
   readonly resources?: PodResources | undefined;
-  /** It is draining while others serve, so only clients with its cookie reach it. */
+  /** The server is draining while others serve, so only clients whose session cookie names it still reach it. */
   readonly isLeaving?: boolean;
   /** It is terminating or drained, and serves only if no other does. */
   readonly isLastResort?: boolean;

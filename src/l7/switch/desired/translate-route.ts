@@ -115,7 +115,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
         authServers,
         passwords,
       } as const;
-      const weigh = (weights = rule.backendRefs): readonly WeightedBackend[] => {
+      const weighRuleBackends = (weights = rule.backendRefs): readonly WeightedBackend[] => {
         const shares = weighBackends({ ...rule, backendRefs: weights }, ruleContext, (index) =>
           serversOf(backends[index]),
         );
@@ -123,8 +123,8 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
         return extras ? sharesWithRule.map((share) => ({ ...share, ...extras })) : sharesWithRule;
       };
       const variants = canary
-        ? splitForCanary(canary, serversOf(backends[1]), weigh)
-        : [{ outcome: weigh() }];
+        ? splitForCanary(canary, serversOf(backends[1]), weighRuleBackends)
+        : [{ outcome: weighRuleBackends() }];
       const order = ruleIndex * maxMatches + matchIndex;
       // An Ingress has all requests for its paths, whatever the protocol of its servers.
       const grpcField = ingress ? {} : { isGrpc };

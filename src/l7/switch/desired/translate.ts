@@ -20,7 +20,7 @@ import { FrontendRoutes } from './frontend-routes.ts';
 import { withSessionCookie } from './gateway-policy.ts';
 import { openPorts, type OpenListener, type RejectedCertificate } from './open-ports.ts';
 import type { Matches } from './port-layers.ts';
-import { reweigh } from './reweigh.ts';
+import { withCurrentWeights } from './reweigh.ts';
 import { RouteBudget } from './route-budget.ts';
 import {
   findServers,
@@ -64,8 +64,8 @@ interface Placement {
   readonly listener: ListenerState;
   readonly matches: Matches;
   /**
-   * The lookups of its servers that need more than a list of servers, such as health checks, or that depend on facts
-   * that may change.
+   * The results of finding the servers of the route's backends (`findServers`). Only those are kept that yield more
+   * than a list of servers, such as health checks, or that depend on facts that may change.
    */
   readonly lookups: readonly ServerLookup[];
 }
@@ -90,7 +90,7 @@ export class Translation {
   readonly #map: RouteMap<Outcome>;
   readonly #frontends: readonly FrontendRoutes[];
   readonly #listeners: ReadonlyMap<GatewayRecord, readonly ListenerState[]>;
-  /** What the routes of each Gateway use of the quotas. It is empty if the quotas are off. */
+  /** The share of the quotas that the routes of each Gateway use. The map is empty if the quotas are off. */
   readonly #budgets = new Map<GatewayRecord, RouteBudget>();
   readonly #gateways: readonly GatewayRecord[];
   /** The Gateways with Ingresses, where any route can change who owns a host. */
@@ -132,6 +132,7 @@ export class Translation {
     this.#map = map;
     this.#frontends = frontends.map((port, index) => new FrontendRoutes(port, index + 1, { map, uses }));
     for (const frontend of this.#frontends)
+      // These matches of a listener hand its connections over to another frontend, such as the one that terminates TLS.
       for (const [hostname, matches] of frontend.port.handOvers) {
         frontend.count(matches, 1);
         frontend.edit(hostname, new RouteTable<Outcome>().update([], matches));
@@ -209,6 +210,7 @@ export class Translation {
     ];
     this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
     const budgets = touchedGateways.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
+    // A budget that has been invalidated no longer knows how much of the quotas its routes use.
     if (budgets.some(({ isKnown }) => !isKnown)) return false;
     return (
       budgets.length === 0 || isSurelyWithinQuotas(budgets, [...this.#budgets.values()], this.#objects.quotas)
@@ -356,13 +358,16 @@ export class Translation {
     });
   }
 
+  /**
+   * Builds the desired state from the edited tables. Backends with a weight policy (`pools`) get their advised weights.
+   */
   #commit({ allocations: before, weightOf }: RuntimeFacts): DesiredSwitchState {
     const uses = this.#backendUses.commit(before);
     const { rows, conditionLists } = this.#map.commit();
     const listeners = this.#frontends.map((frontend) => frontend.commit());
     const configuration = { listeners, conditionLists, backends: uses.allocations };
     const desired = { ...this.#fixedState, ...this.#lookupResults, ...uses, rows, configuration };
-    return desired.pools.length === 0 ? desired : reweigh(desired, weightOf);
+    return desired.pools.length === 0 ? desired : withCurrentWeights(desired, weightOf);
   }
 
   #lookupFactsOf(facts: RuntimeFacts): LookupFacts {
@@ -378,6 +383,7 @@ export class Translation {
   }
 }
 
+/** Flattens the rejected certificates into a list, which only serves to detect that they have changed. */
 function listRejected({ rejectedCertificates }: RuntimeFacts): readonly unknown[] {
   return [...rejectedCertificates].flatMap(([secret, { lastGood }]) => [secret, lastGood?.pem]);
 }

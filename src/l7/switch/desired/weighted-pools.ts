@@ -10,7 +10,10 @@ export interface WeightedPool {
   readonly key: string;
   readonly scheduler: SchedulerName;
   readonly policy: WeightPolicy;
-  /** Set if the user has written a `slowStart`. HAProxy applies that, so the computed weights must have no ramp. */
+  /**
+   * Set if the user has written a `slowStart`. HAProxy applies that as directors apply their ramp, so the computed
+   * weights must have no ramp of their own.
+   */
   readonly directorsRamp?: true;
   /** By `198.51.100.11:8080`. */
   readonly servers: ReadonlyMap<string, ServerSize | undefined>;
@@ -42,7 +45,10 @@ export class WeightedPools {
     return [...this.#pools.values()];
   }
 
-  /** @returns the weights of the servers, or undefined if all are equal */
+  /**
+   * Records the servers as a pool, if the policy computes their weights from load.
+   * @returns the weights of the servers, or undefined if all are equal
+   */
   weigh(
     key: string,
     policy: RequestPolicy | undefined,

@@ -18,7 +18,10 @@ export interface FolderIngress {
   readonly problems: readonly Rejection[];
 }
 
-/** Leaves out the Ingresses of other controllers. */
+/**
+ * Translates each Ingress of the folder, except those of other controllers.
+ * @param snatRemedyOf if SNAT hides the client addresses from a Gateway, returns advice on how to keep them
+ */
 export function listIngresses(
   { ingresses, ingressClasses, gateways }: GroupedResources,
   snatRemedyOf: (gateway: string) => string | undefined,
@@ -70,6 +73,7 @@ function describeClass({ className }: Ingress): string {
   return className === '' ? 'default IngressClass' : `IngressClass ${className}`;
 }
 
+/** Converts the manifest of an Ingress into the record that it would have in a cluster. */
 const recordOf = memoize((resource: IngressResource): Ingress => {
   const { metadata } = resource;
   const parsed = parseIngress({ ...resource, metadata: { ...metadata } });

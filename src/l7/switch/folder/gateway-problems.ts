@@ -34,6 +34,7 @@ export function openListeners(gateways: readonly GatewayRecord[], ports: Virtual
   );
 }
 
+/** Turns the problems of a listener into rejections that point to it in the spec of its Gateway or ListenerSet. */
 function atListener(
   gateway: GatewayRecord,
   listener: GatewayListener,
@@ -88,6 +89,11 @@ function findUnusedListenerSets({
   });
 }
 
+/**
+ * Checks the CA certificates by which a Gateway verifies its clients (`tls.frontend`), and the client certificate that
+ * it presents to servers (`tls.backend`). A reference that is a string is a resolved `namespace/name`; any other is a
+ * problem.
+ */
 function checkClientCertificates(
   gateway: GatewayRecord,
   objects: FolderObjects,

@@ -35,13 +35,15 @@ export function findIngressProblems(
       secrets = [],
       canaries,
     } = reports.get(objectKey(resource.metadata)) ?? {};
+    // For a canary Ingress, `canaries` replaces its routes, because their backends depend on its main Ingress.
     const backendProblems = (canaries ?? routes)
       .flatMap((route) => findBackends(route, objects))
       .flatMap((backend) =>
         checkBackend(backend, objects).map((problem) => ({
           ...problem,
           // `isShared` is false for the server of an `auth-url` that its IngressClass does not share, and unset for an
-          // ordinary backend. The problems of such a server are located in the annotations.
+          // ordinary backend. `isOfLogin` marks the problems of such a server, which are reported at the annotations of
+          // the Ingress.
           isOfLogin: backend.ref.isShared === false,
         })),
       );

@@ -105,6 +105,7 @@ function checkTlsPolicy(
     });
   }
   for (const [index, { name }] of caCertificateRefs.entries()) {
+    // An empty string means that the ConfigMap has usable CA certificates.
     if (objects.problemOfCaCertificates(objectKey({ namespace, name })) === '') continue;
     const message =
       `There is no ConfigMap ${name} with CA certificates in namespace ${namespace}. Without any, ` +

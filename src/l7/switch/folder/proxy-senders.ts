@@ -16,9 +16,9 @@ export interface ProxySenders {
 }
 
 /**
- * Returns a function that checks the senders of a Gateway. No sender may cover a director, but a folder does not list
- * the directors. So this uses the addresses that it does know: the Gateway's VIPs, the hosts that run its L7 switches,
- * and this host.
+ * Returns a function that checks the senders of a Gateway: the networks in `proxyProtocolFrom`. None of them may
+ * contain the address of a director, but a folder of manifests does not list the directors. So this uses the addresses
+ * that it does know: the Gateway's VIPs, the hosts that run its L7 switches, and this host.
  */
 export function checkProxySenders(
   {

@@ -128,6 +128,7 @@ export class FolderRecords {
 
   listIngressRoutes(): readonly HttpRoute[] {
     const all = this.ingresses.flatMap(({ routes }) => routes);
+    // This combines the routes of all Ingresses that share a host, and ranks their paths as ingress-nginx does.
     return joinIngresses(all, { gateway: (key) => this.gateways.get(key), labelsOf: this.labelsOf });
   }
 
@@ -143,7 +144,7 @@ export class FolderRecords {
 
   /**
    * Returns the Gateway for the key of a route's parent. A route may also name a VirtualService as its parent, which an
-   * implicit Gateway then represents. That has a name that no real Gateway can have.
+   * implicit Gateway then represents. Its name contains a space, so no real Gateway can have the same.
    */
   parent(key: string): GatewayRecord | undefined {
     const virtualService = this.#virtualServices.get(key);

@@ -18,7 +18,10 @@ import { locateProblems, type FolderObjects, type RouteObjectProblem } from './f
 import { virtualServiceOf, type FolderRecords, type Route } from './records.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
-/** Checks the parents of routes. A port of a VirtualService is opened only when a route attaches to it. */
+/**
+ * Checks the parents of routes. From files, a parent may be a VirtualService. The L7 switch listens for one of its
+ * ports (opens it) only when a route attaches to that port.
+ */
 export class RouteParents {
   readonly #records: FolderRecords;
   readonly #ports: VirtualPorts;
@@ -41,6 +44,7 @@ export class RouteParents {
   }
 
   /**
+   * Applies the uses that `count` has recorded.
    * @returns whether the open ports are certainly those of the last call. If two ports want the same socket, that is
    * not certain, because the order of route names decides which one gets it.
    */

@@ -12,8 +12,8 @@ import { locateProblems } from './folder-objects.ts';
 import type { FolderRecords } from './records.ts';
 
 /**
- * Warns of the routes that get no clients at any of their listeners, because older routes have all their matches. This
- * examines every route, so it is slow for many.
+ * Warns of the routes that are shadowed: they get no clients at any of their listeners, because routes that take
+ * precedence have all their matches. This examines every route, so it is slow for many.
  */
 export function findShadowProblems(records: FolderRecords): readonly Rejection[] {
   const routes = records.listRoutes();

@@ -50,7 +50,10 @@ export function translateFolder(input: FolderInput): DesiredSwitchState {
 /** The problems of a route, by the part that has them. */
 type RouteProblems = Readonly<Record<'parents' | 'backends' | 'filters', readonly Rejection[]>>;
 
-/** Like `translateFolder`. It then follows changes of routes, their RealServers and their health. */
+/**
+ * Like `translateFolder`, but `update` then applies changes of routes, their RealServers and their health without a
+ * whole new translation.
+ */
 export class FolderTranslation {
   readonly #parents: RouteParents;
   readonly #objects: FolderObjects;
@@ -59,6 +62,7 @@ export class FolderTranslation {
    * The problems of the ports of Gateways that find their VirtualService by address, and of those that find it by name.
    */
   readonly #portProblems: Readonly<Record<'byAddress' | 'byName', readonly Rejection[]>>;
+  /** The problems with the addresses from which Gateways accept the PROXY protocol. */
   readonly #proxySenderRejections: readonly Rejection[];
   /** Has only the routes with problems. */
   readonly #routeProblems = new Map<Route, RouteProblems>();
@@ -151,6 +155,7 @@ export class FolderTranslation {
       this.#routeProblems.delete(route);
     }
     const parentProblems = new Map(changes.added.map((route) => [route, this.#parents.count(route, 1)]));
+    // `commit` returns false if the routes may have changed which ports are open.
     if (!this.#parents.commit()) return false;
     this.#checkRoutes(parentProblems);
     return this.#translation.update({ ...changes, services: new Set() }, factsOf(input));

@@ -14,6 +14,7 @@ import type { BoundPort, SwitchObjects } from '../desired/switch-objects.ts';
 import type { RouteObjectProblem } from './folder-objects.ts';
 import { listSwitchablePorts, virtualServiceOf, type FolderRecords } from './records.ts';
 
+/** What is known about the addresses and occupied ports of the host that runs the L7 switch. */
 export interface HostPorts {
   /** Undefined if the host is unknown, in which case any RealServer may be on it. */
   readonly ownAddresses: readonly string[] | undefined;
@@ -121,8 +122,10 @@ export class VirtualPorts {
 }
 
 /**
- * Whether a Gateway finds its VirtualService by name. Such a Gateway comes last and shares no port, so that a manifest
- * copied from a cluster takes no traffic from one that names an address.
+ * Whether a Gateway finds its VirtualService by name, because it lists no addresses. Such a Gateway comes last and
+ * shares no port, so that a manifest copied from a cluster takes no traffic from one that names an address. Implicit
+ * Gateways do not count. They are generated for the routes that name a VirtualService as their parent, and
+ * `virtualServiceOf` returns its name.
  */
 export function isBoundByName(gateway: GatewayRecord): boolean {
   return gateway.addresses.length === 0 && virtualServiceOf(gateway) === undefined;

@@ -199,6 +199,7 @@ export function parseCounters(text: string): Counters {
   const listeners = new Map<number, ListenerCounters>();
   const backends = new Map<number, BackendCounters>();
   for (const row of parseRows(text)) {
+    // The configuration names listeners `l1`, `l2` and so on, and backends `b1`, `b2` and so on.
     const name = row['pxname'] ?? '';
     const number = tryParseNumber(name.slice(1)) ?? 0;
     if (number <= 0) continue;

@@ -39,6 +39,10 @@ export interface SwitchFiles {
   readonly sessionKeys: ReadonlyMap<string, string>;
   /** The keys and values of the route map. */
   readonly entries: readonly (readonly [string, string])[];
+  /**
+   * The `backend` sections of the configuration: the backend that occupies each, and the servers in its slots (its
+   * `server` lines).
+   */
   readonly allocations: readonly BackendAllocation[];
   /** The routes as lines of text, with which a preview compares the desired ones. */
   readonly description: readonly string[];
@@ -121,7 +125,10 @@ export function readBinds(stateDirectory: string): readonly string[] {
   return [...text.matchAll(/^ {2}bind (\S+)/gm)].flatMap(([, bind]) => bind ?? []);
 }
 
-/** Reads the last written backend allocations, or returns an empty list if there are none. */
+/**
+ * Reads the last written backend allocations, which say which backend has which section of HAProxy's configuration.
+ * Returns an empty list if there are none.
+ */
 export function readAllocations(stateDirectory: string, options: LoadOptions): readonly BackendAllocation[] {
   // The current folder is removed after the next change, so an unusable file is moved to a path outside of it.
   const unreadablePath = join(switchFolderOf(stateDirectory), allocationsFile);
@@ -129,7 +136,8 @@ export function readAllocations(stateDirectory: string, options: LoadOptions): r
   return (loadStoredFile(path, allocationsFormat, { ...options, asidePath: unreadablePath }) ?? []).map(
     ({ key, name, lines, slots, weights }) => ({
       key,
-      // The file does not store the pool, which is the first line of the key.
+      // The file does not store the pool, which identifies the backend's group of servers and is the first line of the
+      // key.
       pool: key?.split('\n', 1)[0],
       name,
       lines,

@@ -10,7 +10,7 @@ import { findProcesses } from './processes.ts';
 /** A check of 10,000 backends takes two seconds. */
 const checkTimeoutMs = 60_000;
 
-/** An exit of the master that we did not ask for. */
+/** An exit of the master. Every exit counts, also one after `stop` or `kill`, except one after `finish`. */
 export interface Exit {
   readonly pid: number;
   /** The last alerts in HAProxy's log, or the signal, as far as they are known. */
@@ -95,7 +95,7 @@ export class HaproxyProcess {
     throw new LvsError('LVS_SWITCH_UNAVAILABLE', `HAProxy refuses its configuration: ${alert}`);
   }
 
-  /** Returns each unexpected exit once. */
+  /** Returns each exit of the master once, unless `finish` has caused it. */
   takeExit(): Exit | undefined {
     this.#noteExit();
     const exit = this.#exit;

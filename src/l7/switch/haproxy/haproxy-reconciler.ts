@@ -82,12 +82,18 @@ export class HaproxyReconciler {
   readonly #options: HaproxyReconcilerOptions;
   readonly #haproxy: HaproxyProcess;
   readonly #files: StateFiles;
+  /**
+   * The secret with which the frontends of this HAProxy authenticate the connections that they hand over to each other.
+   */
   readonly #handOverKey: string;
   readonly #socketFolder: string;
   #reloadedMs = Number.NEGATIVE_INFINITY;
   /** The certificates of the running process, or undefined if they are unknown. */
   #certificates: DesiredSwitchState['certificates'] | undefined;
-  /** The state that our own commands gave the running process, or undefined if it is unknown. */
+  /**
+   * The state that our own commands gave the running process, or undefined if it is unknown. `allocations` are the
+   * backend sections with their servers, and `rows` the entries of the route map.
+   */
   #liveState: (Pick<DesiredSwitchState, 'allocations' | 'rows'> & { readonly worker: string }) | undefined;
   /** The state that HAProxy has, but that is not yet written to the files. */
   #unsaved:
@@ -100,8 +106,9 @@ export class HaproxyReconciler {
   /** What we applied last. Another program may remove the files while HAProxy runs. */
   #written: Pick<DesiredSwitchState, 'allocations' | 'configuration'> | undefined;
   /**
-   * A failed reload leaves dead files in place of the sockets. Later workers take over the old sockets by path, so no
-   * program could reach them again. Extra leading slashes make a path new to HAProxy, which then recreates the file.
+   * Slashes that are put before the paths of HAProxy's sockets. A failed reload leaves dead files in place of the
+   * sockets. Later workers take over the old sockets by path, so no program could reach them again. Extra leading
+   * slashes make a path new to HAProxy, which then recreates the file.
    */
   #socketPathPrefix = '';
   /** When HAProxy was last known to hand connections over to each socket. */
@@ -305,7 +312,8 @@ export class HaproxyReconciler {
       allocations,
       live?.allocations ?? (await readServers(socket)),
     );
-    // A variable in HAProxy turns the limits of open requests on, once backends with different servers share it.
+    // A variable in HAProxy turns the limits of open requests on, once backends with different servers share the
+    // HAProxy process.
     const limitsSetting = formatLimitsVariable(allocations);
     if (live === undefined || limitsSetting !== formatLimitsVariable(live.allocations))
       await sendSettings(socket, [`experimental-mode on; set var ${limitsSetting}`]);

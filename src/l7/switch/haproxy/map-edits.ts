@@ -33,7 +33,8 @@ const plainWord = /^[\w%&'()*+,./:=?@|~!$-]+$/;
 
 /**
  * A request takes the most specific host, and then its most specific path. So additions begin with the most specific
- * entry, and deletions with the least specific one. A request that moves to another host finds that host's final paths.
+ * entry, and deletions with the least specific one. The paths of a new host are added before the host itself, and those
+ * of a removed host are deleted after it, so a request that moves to another host finds all its paths there.
  * @returns undefined if the whole map must be replaced
  */
 export function planMapEdits(before: Rows, after: Rows): readonly MapEdit[] | undefined {

@@ -9,8 +9,8 @@ import type { MapEdit } from './map-edits.ts';
 export const maxPayloadBytes = 12_000;
 
 /**
- * Replaces all entries of the map atomically. They are counted before the commit, because HAProxy may have dropped
- * some.
+ * Replaces all entries of HAProxy's map of routes (`mapFile`) atomically. They are counted before the commit, because
+ * HAProxy may have dropped some.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
 export async function replaceMap(socket: string, entries: Entries): Promise<void> {
@@ -74,7 +74,10 @@ export interface ServerChanges {
   readonly removals: readonly string[];
 }
 
-/** Returns the server in a slot of a backend section. Both numbers count from 0. */
+/**
+ * Returns the server in a slot of a backend section of HAProxy's configuration. A slot is a `server` line that can get
+ * another address at run time. Both numbers count from 0.
+ */
 type ServerInSlot = (
   backend: number,
   slot: number,
@@ -112,7 +115,8 @@ export function findServerChanges(
       const portSeparator = server.lastIndexOf(':');
       const address = server.slice(0, portSeparator).replace(/^\[|\]$/g, '');
       additions.push(
-        // The port is an offset, as in the configuration.
+        // The port is written as an offset (`+8080`), as in the configuration. Only then does HAProxy compare addresses
+        // before it reuses a connection, which may lead to the slot's previous server (see `zeroDestinationPort`).
         `set server ${name} addr ${address} port +${server.slice(portSeparator + 1)}`,
         setWeight,
         `set server ${name} state ready`,

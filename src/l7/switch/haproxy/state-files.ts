@@ -52,7 +52,7 @@ export class StateFiles {
   }
 
   /**
-   * Returns a hash of all that only a reload can change.
+   * Returns a hash of the parts of the state that only a reload can change.
    * @param settings must be the same in each call, apart from `hasSessionKeys`, because the hash is cached by the
    * desired state
    */
@@ -91,6 +91,8 @@ function hashConfiguration(
   { configuration, allocations, certificates }: DesiredSwitchState,
   settings: ProcessSettings,
 ): string {
+  // `allocations` are HAProxy's backend sections. Only their lines and the number of their server slots count, because
+  // the servers in the slots change without a reload.
   const backends = allocations.map(({ lines, slots }) => ({ lines, slots: slots.map(() => undefined) }));
   const certificateLists = formatCertificateLists(configuration.listeners);
   return createHash('sha256')

@@ -42,7 +42,7 @@ export function findDecision<Outcome>(
   requestPath: string,
 ): (FoundDecision<Outcome> & { readonly byLength: FoundDecision<Outcome> | undefined }) | undefined {
   const normal = normalizePath(requestPath);
-  const [asSent, inLowerCase] = [normal, normal.toLowerCase()].map(
+  const [foundAsSent, foundInLowerCase] = [normal, normal.toLowerCase()].map(
     (path) =>
       coveringKeys(exactKeyOf(path)).flatMap((key) => {
         const decision = paths.get(key);
@@ -50,15 +50,18 @@ export function findDecision<Outcome>(
       })[0],
   );
   const found =
-    (asSent === undefined || asSent.decision.ignoresCase) && inLowerCase?.decision.ignoresCase
-      ? inLowerCase
-      : asSent;
+    (foundAsSent === undefined || foundAsSent.decision.ignoresCase) && foundInLowerCase?.decision.ignoresCase
+      ? foundInLowerCase
+      : foundAsSent;
   if (found === undefined) return undefined;
   const { byLength: _, ...decision } = found.decision;
   return {
     path: found.path,
     decision,
-    byLength: asSent?.decision.byLength && { path: asSent.path, decision: asSent.decision.byLength },
+    byLength: foundAsSent?.decision.byLength && {
+      path: foundAsSent.path,
+      decision: foundAsSent.decision.byLength,
+    },
   };
 }
 
@@ -99,7 +102,8 @@ function isMatch({ type, value, isOpenEnded }: Omit<ValueMatch, 'name'>, text: s
   if (text === undefined) return false;
   return type === 'Exact'
     ? Buffer.from(value).toString('latin1') === text
-    : new RegExp(compilePattern(value)[isOpenEnded ? 'openSource' : 'source']).test(text);
+    : // An open-ended pattern needs to match only the beginning of the text.
+      new RegExp(compilePattern(value)[isOpenEnded ? 'openSource' : 'source']).test(text);
 }
 
 /** Returns undefined if the parameter is absent, or its value cannot be decoded. */

@@ -13,7 +13,10 @@ export interface RouteMatch<Outcome> {
   readonly source?: ServedRoute;
   /** Only requests with this cookie match. */
   readonly cookie?: string | undefined;
-  /** A further condition, for a canary. Like the cookie, it does not change the precedence of the match. */
+  /**
+   * A further condition, for a canary Ingress: headers, or a random share of the requests (`isDrawn`). Like the cookie,
+   * it does not change the precedence of the match.
+   */
   readonly variant?: Pick<Condition, 'headers' | 'isDrawn'>;
   /** Whether the match belongs to a GRPCRoute. */
   readonly isGrpc?: boolean;
@@ -46,7 +49,7 @@ export interface Condition {
   readonly cookie?: string | undefined;
   /** Whether the request must have the content type of gRPC. */
   readonly isGrpc?: boolean;
-  /** Set if only one in `partsPerSplit` requests matches, at random. */
+  /** Set if only one request in 100 (`partsPerSplit`) matches, at random. */
   readonly isDrawn?: true | undefined;
 }
 

@@ -116,6 +116,7 @@ export class RouteTable<Outcome> {
       let count = this.#inheriting.get(host) ?? 0;
       didInherit.set(host, count > 0);
       for (const match of hostMatches)
+        // A match has `hidesWider` if its route takes every request for the host, so that wildcard hosts get none.
         if (match.hidesWider !== true) count += removedMatches.has(match) ? -1 : 1;
       if (count > 0) this.#inheriting.set(host, count);
       else this.#inheriting.delete(host);
@@ -150,6 +151,7 @@ export class RouteTable<Outcome> {
       if (isGone || !tables.some((table) => table.has(path))) return { host, path, matches: undefined };
       const matches = coveringKeys(path, this.#hasPartialSegments)
         .flatMap((key) => tables.flatMap((table) => table.get(key) ?? []))
+        // A match with `isForOwnHost` is not inherited by narrower hostnames.
         .filter((match) => match.isForOwnHost !== true || match.host === host);
       return { host, path, matches };
     });
@@ -188,6 +190,7 @@ function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decisi
   const hasHttp = ordered.some(({ isGrpc }) => isGrpc !== true);
   for (const [index, { match, cookie, variant, isGrpc = false, outcome }] of ordered.entries()) {
     const baseCondition = { ...conditionOf(match), cookie, isGrpc: isGrpc && hasHttp };
+    // A `variant` is a further condition, for a canary.
     const condition = variant
       ? { ...baseCondition, ...variant, headers: [...baseCondition.headers, ...variant.headers] }
       : baseCondition;

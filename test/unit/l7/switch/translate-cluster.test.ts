@@ -18,7 +18,7 @@ import {
 import { formatFrontend } from '../../../../src/l7/switch/configuration/frontends.ts';
 import { describeListeners } from '../../../../src/l7/switch/describe-listeners.ts';
 import { describeRoutes } from '../../../../src/l7/switch/desired/describe-routes.ts';
-import { reweigh } from '../../../../src/l7/switch/desired/reweigh.ts';
+import { withCurrentWeights } from '../../../../src/l7/switch/desired/reweigh.ts';
 import { addressPoolObject } from '../../../support/objects.ts';
 import { toParsed } from '../../../support/parsed.ts';
 
@@ -550,7 +550,7 @@ it('a pod loses the clients with its cookie when its drain is over, and changed 
   assert.deepEqual(serversOf(compute({ hasLeft }), 'one'), ['10.8.0.1:8080']);
   const weightOf = () => 17;
   // Nothing reads the servers of the rows.
-  assert.deepEqual(reweigh(first, weightOf), {
+  assert.deepEqual(withCurrentWeights(first, weightOf), {
     ...compute({ weightOf, allocations: first.allocations }),
     rows: first.rows,
   });
