@@ -41,7 +41,7 @@ import type {
   ServiceObjects,
 } from './stores/cluster-view.ts';
 
-/** One decision. Its view, `last` and `next` have only the VirtualServices that it was made for. */
+/** One decision. Its `view`, `last` and `next` have only the VirtualServices of its scope. */
 export interface DecidedPart {
   readonly services: readonly ObjectKey[];
   readonly view: ClusterView;

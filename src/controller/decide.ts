@@ -79,6 +79,8 @@ export function decide(
 ): Decisions {
   const health = new FleetHealth(workingDirectors(view.directors, absent));
   const addressDecisions = assignAddresses(view, last, nowMs, (key, server) => health.isDown(key, server));
+  // `releases` says why each released address cannot be assigned yet. `claims` has the addresses that Services and
+  // Gateways claim beyond the specs of their VirtualServices.
   const { allocations, releases, claims, realServers, wakeAtMs } = addressDecisions;
   // A fleet is the set of directors that should serve a service: usually all of them.
   const fleet = new DirectorFleet(view.directors, absent);
@@ -119,8 +121,9 @@ export function decide(
         ({ ip }) => (nodeAddresses.includes(ip) && findNodeOf(ip, view.facts.cluster?.nodes)) || [],
       ) ?? [];
     const serviceFleet = nodes.length === 0 ? fleet : fleetOfNodes(nodes, view.directors, absent);
-    // If a service has the address of a node, only the directors of its nodes are considered, also for its other
-    // addresses, because the service is not Ready without these directors.
+    // The client paths say which directors get the clients of the service. If it has the address of a node, only the
+    // directors of its nodes are considered, also for its other addresses, because the service is not Ready without
+    // these directors.
     const clientPaths = findClientPaths(
       serviceFleet.reporting,
       serviceFleet === fleet ? vips : [],
@@ -153,6 +156,7 @@ export function decide(
       allocations,
       releases,
       claims,
+      // The addresses whose VirtualAddress object differs from what was decided.
       unstored: findUnstored(view, allocations),
       virtualServices: states,
     },

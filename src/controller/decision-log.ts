@@ -13,6 +13,8 @@ export function logDecisions(
   if (logger.isDebugging?.() !== true) return;
   logger.debug('reconcile round', { causes: changed.length > 0 ? changed : ['deadline or resync'] });
   for (const key of services) {
+    // These are the results behind its conditions: whether it is accepted, its addresses, its endpoint counts, and
+    // whether the directors have programmed it.
     const { acceptance, assignment, endpoints, programming } = next.virtualServices.get(key) ?? {};
     logger.debug('decision for a service', {
       object: `VirtualService ${key}`,

@@ -105,6 +105,7 @@ export class EndpointSession {
         health: leader.decisions.health.realServerOf(key),
         reported: leader.decisions.health.problems.get(key),
         directors: leader.decisions.health.directors,
+        // The weights of serving endpoints that differ from the configured one.
         changedWeights: leader.decisions.realServers.get(key)?.changedWeights,
         isWithdrawn: leader.isWithdrawn(),
       }),
@@ -181,6 +182,7 @@ export class EndpointSession {
 
   /** Enqueues the RealServers that a decision affects. */
   noteDecision(view: ClusterView, last: Decisions | undefined, next: Decisions): void {
+    // Without its status, a pool keeps its identity while its spec is unchanged.
     const addressPools = view.addressPools.map(({ specOnly }) => specOnly);
     if (this.#policies.update({ ...view, addressPools })) return this.enqueueAll();
     for (const key of changedRealServers(last, next, this.#kinds.realServers.store.keys()))

@@ -100,7 +100,7 @@ export class LeaderSession {
     this.#addressWriter = new AddressRecordWriter({
       client,
       store: kinds.virtualAddresses.store,
-      decided: () => this.#records,
+      decidedRecords: () => this.#records,
       onStored: (key) => this.#queue.add(`VirtualService ${key}`),
       rejections: this.#recordRejections,
     });
@@ -217,6 +217,8 @@ export class LeaderSession {
     for (const name of directorNames) this.#queue.add(`Director ${name}`);
     if (wasWithdrawn !== isUninstalling(this.absentDirectors)) this.#enqueueAll();
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
+    // After a change of directors, VirtualServices are decided again in batches, so more decisions follow without a
+    // change.
     if (this.#decisions.isBehind) this.#timer.onChange('soon');
     recordAddressChanges(this.#options.recorder, view, { last, next });
     // `unstored` lists the addresses whose VirtualAddress differs from the decision.

@@ -139,6 +139,7 @@ export class RealServerReconciler {
       this.#isOwnStatusWrite(before, after),
     );
     const unsubscribeGrants = this.#options.grants.subscribe(enqueue);
+    // Slices may be left from a RealServer that has been deleted, so their RealServers are enqueued too.
     for (const { metadata, spec } of this.#options.stores.realServerSlices.values())
       enqueue(objectKey({ namespace: metadata.namespace, name: spec.realServerName }));
     return () => {
@@ -206,6 +207,7 @@ export class RealServerReconciler {
     state.isEmpty = hasVirtualService && (resolution.endpoints.length === 0 || rejection !== undefined);
     if (state.isEmpty && !wasEmpty) this.#options.onEmpty?.(key);
     this.#options.rejections?.note(key, rejection);
+    // `answer` is the API server's own text of the rejection.
     const result = await this.#writeStatus(
       key,
       { resolution, weights, rejection: rejection?.answer },

@@ -98,6 +98,7 @@ export async function runController(options: ControllerOptions): Promise<Control
   const { connection, logger, namespace, identity, lease, metrics, chartObjects: configMap } = options;
   const { client, clock, timers, random } = connection;
   const time = { clock, timers, random };
+  // `kinds` are the watches with their stores, and `unreadable` has the stored objects that cannot be parsed.
   const { kinds, unreadable } = watchControllerKinds(connection, logger, {
     directorNamespace: options.directorNamespace,
     switchNamespace: options.hasSwitches === true ? namespace : undefined,

@@ -15,7 +15,7 @@ export interface AddressPoolDecision {
   /** The number of addresses that are released but not free yet. */
   readonly released: number;
   readonly releasedAddresses: AddressPoolStatus['quarantined'];
-  /** Addresses from this pool that their VirtualService keeps, although no pool allows that any more. */
+  /** Addresses from this pool that their VirtualService (`owner`) keeps, although no pool allows that any more. */
   readonly outside: readonly { readonly ip: IpAddress; readonly owner: ObjectKey }[];
   /** @default none */
   readonly warnings?: readonly Problem[];
@@ -96,6 +96,7 @@ export function describePools(
   return decisions;
 }
 
+/** The last result of `describePools` for each list of pools, with the other inputs from which it was computed. */
 const lastResults = new WeakMap<
   ClusterView['addressPools'],
   {

@@ -172,7 +172,7 @@ export function assignAddresses(
 /**
  * Returns the input of `plan`: the VirtualServices, with addresses filled in where a Service or Gateway has none yet
  * but should get a certain one, and the address records to start from. `origins` says where each such address comes
- * from. What has not changed keeps its identity.
+ * from, such as a status or an annotation. What has not changed keeps its identity.
  */
 function prepare(
   view: ClusterView,
@@ -252,7 +252,8 @@ const releasesFirstForSwap: Acceptance = {
 const maxSwapAttempts = 3;
 
 /**
- * Finds the VirtualService, if any, that must release its address first so that an address swap can proceed.
+ * Finds the VirtualService, if any, that must release its address first so that an address swap can proceed. In a
+ * cycle, the members wait for each other's addresses and would deadlock, so the newest one releases first.
  * @param tryWithout tests which VirtualServices would be accepted if all members released their addresses at once
  */
 function findFirstToRelease(

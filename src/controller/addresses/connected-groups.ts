@@ -6,7 +6,7 @@
 export function findStrongComponents<Node>(
   edges: ReadonlyMap<Node, readonly Node[]>,
 ): readonly (readonly Node[])[] {
-  const groups: Node[][] = [];
+  const components: Node[][] = [];
   /** The discovery index of each node, or Infinity once its component is known. */
   const discoveryIndex = new Map<Node, number>();
   /** The low-link of each node: the lowest discovery index that it can reach. */
@@ -19,7 +19,7 @@ export function findStrongComponents<Node>(
     stack.push(node);
     path.push({ node, next: (edges.get(node) ?? []).values() });
   };
-  const reach = (node: Node, order: number): void => {
+  const lowerLowLink = (node: Node, order: number): void => {
     lowLink.set(node, Math.min(lowLink.get(node) ?? order, order));
   };
   for (const start of edges.keys()) {
@@ -32,7 +32,7 @@ export function findStrongComponents<Node>(
       if (done !== true) {
         const order = discoveryIndex.get(value);
         if (order === undefined) enter(value);
-        else reach(node, order);
+        else lowerLowLink(node, order);
         continue;
       }
       path.pop();
@@ -41,9 +41,9 @@ export function findStrongComponents<Node>(
       if (nodeLowLink === discoveryIndex.get(node)) {
         const group = stack.splice(stack.lastIndexOf(node));
         for (const member of group) discoveryIndex.set(member, Infinity);
-        groups.push(group);
-      } else if (caller !== undefined) reach(caller.node, nodeLowLink);
+        components.push(group);
+      } else if (caller !== undefined) lowerLowLink(caller.node, nodeLowLink);
     }
   }
-  return groups;
+  return components;
 }

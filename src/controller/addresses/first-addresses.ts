@@ -97,7 +97,7 @@ class FirstAddressChooser {
   wakeAtMs: number | undefined;
   readonly #input: FirstAddressesInput;
   #requestMatcher: AddressRequestMatcher | undefined;
-  #keys: ReadonlySet<ObjectKey> | undefined;
+  #virtualServiceKeys: ReadonlySet<ObjectKey> | undefined;
   #groups: ReadonlyMap<string, readonly AddressOwner[]> | undefined;
 
   constructor(input: FirstAddressesInput) {
@@ -114,8 +114,9 @@ class FirstAddressChooser {
     const granted = owners.grantedTo(key);
     const requests = requestedAddresses(resource.spec);
     const owner = this.#ownerOf(resource);
-    const hasExtras = (owner?.hinted?.ips.length ?? 0) > 1;
-    if (granted.length >= requests.length && !hasExtras) return resource;
+    // An annotation with several addresses may add some beyond the requests (`#extraAddresses`).
+    const hasSeveralHintedIps = (owner?.hinted?.ips.length ?? 0) > 1;
+    if (granted.length >= requests.length && !hasSeveralHintedIps) return resource;
     const next = owner === undefined ? resource : this.#withChoices(resource, owner);
     if (granted.length === 0) this.#waitForEarlierClaims(next);
     if (next === resource) return resource;
@@ -135,6 +136,10 @@ class FirstAddressChooser {
     return isOwned ? owner : undefined;
   }
 
+  /**
+   * Returns a copy of an owner's VirtualService with the chosen addresses in its spec. It also records where each came
+   * from, and whether the VirtualService must wait for a restore.
+   */
   #withChoices(resource: VirtualServiceResource, owner: AddressOwner): VirtualServiceResource {
     const { owners, records, pools } = this.#input;
     const granted = owners.grantedTo(owner.key);
@@ -293,7 +298,10 @@ class FirstAddressChooser {
     return {};
   }
 
-  /** The owners with the same namespace and sharing key, in the order in which they get addresses (`rankOf`). */
+  /**
+   * The owners with the same namespace and sharing key, in the order in which they get addresses (`rankOf`). Those that
+   * another program serves (`foreign`) are left out.
+   */
   #groupOf(owner: AddressOwner): readonly AddressOwner[] {
     const nameOf = ({ namespace, sharingKey }: AddressOwner): string => `${namespace} ${sharingKey}`;
     this.#groups ??= Map.groupBy(
@@ -323,7 +331,7 @@ class FirstAddressChooser {
   #waitForEarlierClaims(resource: VirtualServiceResource): void {
     const { view, owners } = this.#input;
     const exists = (key: ObjectKey): boolean =>
-      (this.#keys ??= new Set(view.virtualServices.map(({ entry }) => entry.key))).has(key);
+      (this.#virtualServiceKeys ??= new Set(view.virtualServices.map(({ entry }) => entry.key))).has(key);
     for (const { ip } of resource.spec.addresses ?? []) {
       const competitor = ip && owners.findAwaited(resource, ip, exists);
       if (competitor === undefined) continue;

@@ -17,6 +17,7 @@ export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
   const hasLeft = createHasLeftTest(input);
   const changed: Record<string, AddressRecords[string]> = {};
   const predecessors = (
+    // Returns the holders of `ip` whose place this VirtualService can take.
     { metadata, spec }: VirtualServiceResource,
     ip: IpAddress,
   ): readonly AddressHolder[] =>
@@ -91,9 +92,9 @@ function createHasLeftTest({
       // If its Service or Gateway (the owner) still exists, the VirtualService is about to be written again.
       if (view.unreadableServices.has(key) || owners.ownerAt(key) !== undefined) return false;
       if (owners.ownerAt(successor) !== undefined || !hasUnknownVersion(holder, view)) return true;
-      // No controller saw the holder's deletion. If the successor has a conflict in its status, or a director is still
-      // draining the address (`releasing`), the holder really was deleted, because a restore from a backup brings
-      // neither.
+      // No controller saw the holder's deletion (`hasUnknownVersion`), so a restore from a backup may be under way. But
+      // if the successor has a conflict in its status, or a director is still draining the address (`releasing`), the
+      // holder really was deleted, because a restore causes neither.
       const stored = services.get(successor)?.entry.object;
       const conditions = stored === undefined ? [] : storedStatus(stored).status.conditions;
       return (

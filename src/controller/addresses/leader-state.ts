@@ -33,8 +33,8 @@ export interface LeaderState {
   /** Why each released address cannot be assigned yet, by address. It is the value for `DesiredStateInput.releases`. */
   readonly releases: ReadonlyMap<string, string>;
   /**
-   * What Services and Gateways claim beyond the specs of their VirtualServices. It is the value for
-   * `DesiredStateInput.addressClaims`.
+   * The addresses that Services and Gateways ask for or have had, beyond those in the specs of their VirtualServices.
+   * It is the value for `DesiredStateInput.addressClaims`.
    */
   readonly claims: AddressClaims;
   readonly virtualServices: ReadonlyMap<ObjectKey, ServiceState>;
@@ -45,7 +45,10 @@ export interface ServiceState {
   readonly uid: string;
   /** The addresses and ports that it has. */
   readonly assignment: Assignment | undefined;
-  /** The version since which the API server has the current spec with the current assignment, if it does yet. */
+  /**
+   * The resource version since which the API server has both the current spec and the current assignment. Undefined
+   * until it has both.
+   */
   readonly storedSince: StoredAssignment | undefined;
 }
 
@@ -153,9 +156,9 @@ function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
 }
 
 /**
- * A new leader creates records for addresses that only statuses name, and marks them as `adopting`. While any record
- * has that mark, this gives it to all, since any of them may be stored first. It removes the marks once every record is
- * stored. Returns the same object if nothing changes.
+ * A new leader creates records for addresses that only statuses name, and marks them as `adopting`, so that the next
+ * leader would complete that work. While any record has that mark, this function gives it to all, since any of them may
+ * be stored first. It removes the marks once every record is stored. Returns the same object if nothing changes.
  */
 export function markAdoption(records: AddressRecords, { virtualAddresses }: ClusterView): AddressRecords {
   if (!Object.values(records).some(({ adopting }) => adopting === true)) return records;

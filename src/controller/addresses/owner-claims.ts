@@ -13,8 +13,9 @@ interface Claim {
 }
 
 /**
- * Tells which Service or Gateway ("owner") has which address, and which ones claim it. Only claims that a pool admits
- * for the owner's namespace count.
+ * Tells which Service or Gateway ("owner") has which address, and which owners claim it. Here, a claim is a request for
+ * a whole address, and not for ports. Only claims that a pool admits for the owner's namespace count. Owners are keyed
+ * by the `namespace/name` of their VirtualService.
  */
 export class OwnerClaims {
   /** All claims, the strongest first. `rankOf` defines that order. */
@@ -60,8 +61,8 @@ export class OwnerClaims {
   }
 
   /**
-   * Whether a restored Service can have its earlier address again. Any other holder or stronger claimant must claim the
-   * address too, and be able to share it.
+   * Whether a Service that is restored from a backup can have its earlier address again. Any other holder or stronger
+   * claimant must claim the address too, and be able to share it.
    */
   canRestore(owner: AddressOwner, ip: IpAddress): boolean {
     const holders = this.#records[ip]?.holders.map(objectKey) ?? [];
@@ -79,7 +80,8 @@ export class OwnerClaims {
   /**
    * Finds a Service or Gateway for which this VirtualService must wait: one with a stronger claim that has no
    * VirtualService yet, and could not share the address. Without the wait, the order in which VirtualServices are
-   * written would decide. An invalid Service or Gateway counts only if its status has that address.
+   * written would decide. An invalid Service or Gateway (the state `refused`) counts only if its status has that
+   * address.
    */
   findAwaited(
     resource: VirtualServiceResource,

@@ -22,7 +22,7 @@ export interface AddressRecordWriterOptions {
   readonly client: KubeClient;
   readonly store: ReadableStore<VirtualAddressResource>;
   /** Returns the address records (specs of VirtualAddress objects) of the last decision. */
-  readonly decided: () => AddressRecords;
+  readonly decidedRecords: () => AddressRecords;
   /** Called once a record is stored, after which the VirtualService's status may list the address. */
   readonly onStored: (virtualService: ObjectKey) => void;
   readonly rejections: RejectedWrites;
@@ -57,7 +57,7 @@ export class AddressRecordWriter {
    */
   isStored(ip: IpAddress): boolean {
     const known = this.#known(virtualAddressName(ip))?.spec;
-    const decided = this.#options.decided()[ip];
+    const decided = this.#options.decidedRecords()[ip];
     const withoutLastPool = (spec: typeof known) => spec && { ...spec, lastPool: 0 };
     return known === decided || isEqualJson(withoutLastPool(known), withoutLastPool(decided));
   }
@@ -65,7 +65,7 @@ export class AddressRecordWriter {
   /** @throws KubeError */
   async write(name: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const ip = addressOfName(name);
-    const spec = ip && this.#options.decided()[ip];
+    const spec = ip && this.#options.decidedRecords()[ip];
     const known = this.#known(name);
     const { rejections } = this.#options;
     if (isEqualJson(spec, known?.spec)) {

@@ -3,9 +3,10 @@ import type { ClusterView } from '../stores/cluster-view.ts';
 import { storedStatus } from './stored-status.ts';
 
 /**
- * Finds the VirtualServices that have been accepted with their present sharing keys (`sharedAs`), and returns their
- * address requests as text. VirtualAddress objects do not record the key, so the `Accepted` condition is the proof.
- * After an edit of other fields that condition is outdated, so `last`, the result of the last decision, counts too.
+ * Finds the VirtualServices that have been accepted with their present sharing keys (`sharedAs`), by which several of
+ * them ask for the same VIP. It returns their address requests as text. VirtualAddress objects do not record the key,
+ * so the `Accepted` condition is the proof. After an edit of other fields that condition is outdated, so `last`, the
+ * result of the last decision, counts too.
  */
 export function findSharingMembers(
   { virtualServices }: ClusterView,

@@ -2,7 +2,10 @@ import { readVirtualServiceStatus, type VirtualServiceResource, type VirtualServ
 import { memoize } from '#base';
 import { readAssignment, type Assignment } from './assignment.ts';
 
-/** The stored status of a VirtualService. Every decision needs it, and it is parsed once. */
+/**
+ * The status that a VirtualService has in the API server. Every decision of the controller needs it, so it is parsed
+ * once for each version of the object.
+ */
 export interface StoredStatus {
   readonly status: VirtualServiceStatus;
   /** The addresses and ports in the status. */

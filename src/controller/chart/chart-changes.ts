@@ -144,6 +144,8 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
     annotationOf(stored, checksumAnnotation) !== annotationOf(object, checksumAnnotation) ||
     hasLostAnnotation(stored, checksumAnnotation)
   ) {
+    // An apply removes only the fields that no other manager owns. So Helm's field manager first takes over those that
+    // Flux or a client-side Helm has written.
     const managedFields = uniteHelmFields(stored);
     const preparation = managedFields && { metadata: { resourceVersion, managedFields } };
     applies.push({ object, fieldManager: helmManager, preparation });

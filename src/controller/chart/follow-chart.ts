@@ -69,6 +69,8 @@ export async function followChart(options: FollowChartOptions): Promise<ChartRec
       await tryEach(steps, (step) => step());
       lastFailure = undefined;
       firstAttempt.resolve();
+      // With `isWaiting`, deletions are held back until all listed objects exist, because a missing one may be a
+      // renamed one.
       return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
     },
     onFailure: (_key, error) => {
@@ -129,6 +131,7 @@ async function remove({ connection, logger }: FollowChartOptions, object: KubeOb
 }
 
 async function handOver({ connection, logger }: FollowChartOptions, handover: PoolHandover): Promise<void> {
+  // A default pool first gets `default: false` (its demotion).
   if (handover.demotion !== undefined) await apply(connection.client, handover.demotion);
   await apply(connection.client, handover);
   const { name } = handover.object.metadata;

@@ -28,6 +28,7 @@ export function hasAddressesInUse(
     const ip = addressOfName(metadata.name);
     const isIn = (ranges: readonly IpRange[] = []): boolean =>
       ip !== undefined && ranges.some((range) => isInIpRange(ip, range));
+    // `holders` are the VirtualServices that have or had the address, and `pool` is the pool that it came from.
     const { holders, pool: origin } = fieldsOf(spec);
     const isHeld = listOf(holders).some((holder) => fieldsOf(holder)['releasedAt'] === undefined);
     return isHeld && isIn(poolRanges) && !isIn(takenOver) && !isIn(rangesByPool.get(String(origin)));

@@ -9,8 +9,8 @@ import { objectKey, type Reason } from '#base';
 import { directorLabel, type DirectorPodRecord, type DirectorPodFault } from '#cluster';
 
 /**
- * Why a node has no working director. `Silent`: it no longer reports object changes. `Withdrawn`: it has cleaned up for
- * an uninstall.
+ * Why a node has no working director. `Silent`: the director no longer reports object changes. `Withdrawn`: it has
+ * cleaned up for an uninstall.
  */
 export interface AbsenceCause {
   readonly kind: DirectorPodFault['kind'] | 'NodeNotReady' | 'NoPod' | 'Silent';

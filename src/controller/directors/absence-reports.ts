@@ -92,6 +92,7 @@ export class AbsenceReports {
       if (!absent.some((current) => current.node === node)) logger.info('the director works again', { node });
   }
 
+  /** Returns the object on which to record an event: the Director, or else its node. */
   #subject(name: string): ObjectReference | undefined {
     const { directors, nodes } = this.#options;
     const director = directors.entry(name);

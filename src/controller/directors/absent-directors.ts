@@ -156,7 +156,9 @@ export class AbsentDirectors {
     const found: AbsenceCause =
       refuted !== undefined && this.#isBehind(entry) ? { kind: 'Silent' } : detected;
     const wasRefuted = before !== undefined && before.refuted === before.fault.kind;
+    // A new fault after a disproved one gets a grace period of its own, so the earlier record is dropped.
     const last = wasRefuted && before.fault.kind !== found.kind ? undefined : before;
+    // A write by a silent director that is not marked yet restarts its grace period.
     const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
     // A director that has never run has no object to mark, so only the statuses of the VirtualServices show that the
     // previous leader has found it absent.
@@ -180,6 +182,7 @@ export class AbsentDirectors {
     const pod = pods.find(({ isRunning }) => isRunning) ?? pods.at(-1);
     if (this.#stores.pods !== undefined && pod === undefined) return { kind: 'NoPod' };
     if (pod?.isRunning === false) {
+      // `trouble` says why the director does not run, as far as Kubernetes knows.
       const { kind, detail } = pod.trouble ?? { kind: 'NotStarted' };
       return { kind, pod, detail };
     }

@@ -19,7 +19,7 @@ export interface ClientPaths {
    * Whether none of the given directors may take the orphaned VIP, so that it depends on a director that is drained or
    * absent.
    */
-  readonly isForbidden?: boolean;
+  readonly hasNoEligibleDirector?: boolean;
 }
 
 /** The result if nothing is known: every director may get clients. */
@@ -42,7 +42,7 @@ export function findClientPaths(
     return {
       ...unknownPaths,
       isOrphaned: true,
-      isForbidden: byVip.some((roles) => roles.every((role) => role === 'Excluded')),
+      hasNoEligibleDirector: byVip.some((roles) => roles.every((role) => role === 'Excluded')),
     };
   const standbys = directors.filter((_, at) => byVip.every((roles) => getsNoClients(roles[at])));
   return {

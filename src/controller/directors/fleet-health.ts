@@ -71,7 +71,10 @@ export class FleetHealth {
     return this.#realServers.get(key);
   }
 
-  /** Whether no director sends clients to this address and port of a RealServer, because of its health check. */
+  /**
+   * Whether no director sends clients to this address and port of a RealServer, because of its health check. A failed
+   * check `isIgnored` if so few servers are up that the server gets clients anyway.
+   */
   isDown(key: ObjectKey, server: string): boolean {
     const failed = this.#realServers
       .get(key)

@@ -14,7 +14,10 @@ export interface Programming {
   readonly inMaintenance: readonly string[];
   /** The overall state, from which the condition `Programmed` is derived. */
   readonly verdict: ProgrammingState;
-  /** The directors that do not work, whether or not they keep the service from counting as programmed. @default none */
+  /**
+   * The nodes that should run a director but have no working one, whether or not they keep the service from counting as
+   * programmed. @default none
+   */
   readonly absent?: readonly AbsentDirector[];
   /** The directors that lack its current version because they cannot apply changes. @default none */
   readonly stuck?: readonly string[];
@@ -87,6 +90,8 @@ export class DirectorFleet {
     const serving = workingDirectors(directors, absent).filter(({ isServing }) => isServing);
     this.#directors = serving.filter(({ isInMaintenance }) => !isInMaintenance);
     this.#inMaintenance = serving.flatMap(({ name, isInMaintenance }) => (isInMaintenance ? [name] : []));
+    // `programmedThrough` has the resource version of each kind up to which a director's kernel matches the objects. It
+    // is undefined until the director's first report.
     this.#reported = this.#directors.filter(({ programmedThrough }) => programmedThrough !== undefined);
     this.#rejectedObjects = new Set(this.#directors.flatMap(({ refused }) => [...refused.keys()]));
     this.#unannounced = (this.#reported[0]?.unannouncedPools ?? []).filter(({ name, family }) =>
@@ -111,8 +116,8 @@ export class DirectorFleet {
     const { paths = unknownPaths, addresses = [] } = query;
     const progress = { ...this.#progressOfServing(query), inMaintenance: this.#inMaintenance };
     const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findElectionFailure(paths);
-    // `isForbidden`: no working director may take one of the VIPs.
-    const needsUnavailableDirector = this.#reported.length === 0 || paths.isForbidden === true;
+    // `hasNoEligibleDirector`: no working director may take one of the VIPs.
+    const needsUnavailableDirector = this.#reported.length === 0 || paths.hasNoEligibleDirector === true;
     const isDrained = needsUnavailableDirector && this.#reported.length > 0 && this.#inMaintenance.length > 0;
     const servingState = isDrained ? this.#stateWithoutDirectors() : progress.verdict;
     const state: ProgrammingState =
@@ -233,8 +238,8 @@ function checkEachDirector(
   { standbys }: ClientPaths,
 ): ProgrammingProgress {
   // A rejection with `NoLink` (the director's network interface is down) does not block, because another director takes
-  // over by VRRP or BGP. The rejection of a standby blocks only with `AddressNotHeld`, because only a backup can see
-  // that no master holds a VIP.
+  // over by VRRP or BGP. A standby is a director that gets none of the service's clients. Its rejection blocks only
+  // with `AddressNotHeld`, because only a backup can see that no master holds a VIP.
   const isBlocking = ({ name, refused }: LiveDirector): boolean => {
     const { reason = noLink } = refused.get(object) ?? {};
     return standbys.has(name) ? reason === 'AddressNotHeld' : reason !== noLink;

@@ -1,6 +1,6 @@
 import type { RealServerSpec } from '#api';
 import type { PodRecord } from '#cluster';
-import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
+import type { VirtualPortFields, SlicePort } from './join-slice-ports.ts';
 
 export interface FoundPorts {
   readonly ports: readonly SlicePort[];
@@ -16,7 +16,7 @@ export interface FoundPorts {
 export function findContainerPorts(
   wanted: NonNullable<RealServerSpec['containerPorts']>,
   pod: PodRecord,
-  virtualPorts: readonly JoinablePort[] = [],
+  virtualPorts: readonly VirtualPortFields[] = [],
 ): FoundPorts {
   const ports: SlicePort[] = [];
   const missing: string[] = [];

@@ -6,7 +6,7 @@ import {
   type ServerPolicy,
   type ServerPolicyInput,
 } from '#plan';
-import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
+import type { VirtualPortFields, SlicePort } from './join-slice-ports.ts';
 
 /**
  * Wraps the policy for which addresses may be real servers, so that some rejections apply only to new endpoints. If a
@@ -67,7 +67,7 @@ export class EndpointPolicies {
  */
 export function portRanges(
   ports: readonly SlicePort[],
-  virtualPorts: readonly JoinablePort[],
+  virtualPorts: readonly VirtualPortFields[],
 ): ServerCandidate['ports'] {
   if (ports.length === 0) {
     return virtualPorts.map(({ port, endPort }) => ({ port, endPort: endPort ?? port }));

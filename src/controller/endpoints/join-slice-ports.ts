@@ -5,7 +5,7 @@ import { isGatewayServer } from '#plan';
 export type SlicePort = RealServerSliceSpec['ports'][number];
 
 /** The fields of a virtual port that matter here. */
-export interface JoinablePort {
+export interface VirtualPortFields {
   readonly name?: string | undefined;
   readonly protocol: string;
   readonly port: number;
@@ -20,10 +20,10 @@ export interface JoinablePort {
  * @param virtualPorts undefined: not known yet, so every port with a name is kept.
  * @returns undefined: no port of the slice matches.
  */
-export function joinSlicePorts(
+export function matchSlicePorts(
   realServer: RealServerResource,
   slice: Pick<EndpointSliceRecord, 'ports'>,
-  virtualPorts: readonly JoinablePort[] | undefined,
+  virtualPorts: readonly VirtualPortFields[] | undefined,
 ): readonly SlicePort[] | undefined {
   const { spec } = realServer;
   if (spec.ports.length > 0) return spec.ports;
@@ -66,11 +66,14 @@ export function findTargetPort(
   return sameProtocol.find((port) => !names.has(port.name) && port.port === targetPort);
 }
 
-/** The port of the pods behind one port of their Service. */
-export function joinTargetPort(
+/**
+ * Returns the port of the pods behind one port of their Service, as a list of one entry that is named after the virtual
+ * port. Returns undefined if the EndpointSlice lacks that port.
+ */
+export function matchTargetPort(
   slice: Pick<EndpointSliceRecord, 'ports'>,
   servicePort: ServicePort,
-  { virtualPort, all }: { readonly virtualPort: JoinablePort; readonly all: readonly ServicePort[] },
+  { virtualPort, all }: { readonly virtualPort: VirtualPortFields; readonly all: readonly ServicePort[] },
 ): readonly SlicePort[] | undefined {
   const found = findTargetPort(slice, servicePort, all);
   if (found === undefined) return undefined;
@@ -80,7 +83,7 @@ export function joinTargetPort(
 
 function findPort(
   ports: readonly EndpointPort[],
-  virtual: JoinablePort,
+  virtual: VirtualPortFields,
   isOnlyVirtualPort: boolean,
 ): EndpointPort | undefined {
   const sameProtocol = ports.filter(({ protocol }) => protocol === virtual.protocol);

@@ -1,8 +1,8 @@
 import { compareText } from '#base';
 
 /**
- * Distributes endpoints over slices. Every changed slice goes to every director, so endpoints change their slice as
- * rarely as possible. Pure.
+ * Distributes the endpoints of a RealServer over RealServerSlices. Every changed slice goes to every director, so
+ * endpoints change their slice as rarely as possible. Pure.
  */
 
 /** An endpoint, as far as packing depends on it. All endpoints of a slice have the same ports. */
@@ -13,7 +13,7 @@ export interface Packable {
 }
 
 /** A stored slice. After an interrupted reconcile, several slices may contain the same address. */
-export interface StoredMembers {
+export interface StoredSliceMembers {
   readonly name: string;
   readonly portsKey: string;
   readonly addresses: readonly string[];
@@ -34,7 +34,7 @@ export interface Packing<E extends Packable> {
 }
 
 export interface PackingInput<E extends Packable> {
-  readonly stored: readonly StoredMembers[];
+  readonly stored: readonly StoredSliceMembers[];
   /** No two have the same address and the same ports. */
   readonly endpoints: readonly E[];
   readonly maxEndpoints: number;
@@ -105,7 +105,7 @@ function groupByPorts<E extends Packable>(endpoints: readonly E[]): Map<string, 
  * endpoints have now. The latter happens when the ports of a RealServer change, and costs one write per slice.
  */
 function choosePortsOfSlices<E extends Packable>(
-  stored: readonly StoredMembers[],
+  stored: readonly StoredSliceMembers[],
   groups: ReadonlyMap<string, ReadonlyMap<string, E>>,
 ): Map<string, string> {
   const portsKeyBySlice = new Map<string, string>();
@@ -128,7 +128,7 @@ function choosePortsOfSlices<E extends Packable>(
 
 /** Leaves every endpoint in its slice. An endpoint in two slices stays in the fuller one. */
 function keepPlaces<E extends Packable>(
-  stored: readonly StoredMembers[],
+  stored: readonly StoredSliceMembers[],
   desired: ReadonlyMap<string, E>,
   maxEndpoints: number,
 ): {

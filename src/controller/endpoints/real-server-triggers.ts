@@ -8,9 +8,11 @@ import { needsSameEndpoints, hasServers, areAllServersDown } from './virtual-ser
 /**
  * Calls `enqueue` for every RealServer now, and later for each one that a change may affect. The indexes are read for
  * the object both before and after the change, because a pod that loses a label affects the RealServers that selected
- * it. `SliceView` reports changes to our own slices, because it knows our own writes.
+ * it. Changes of RealServerSlices are not watched here: `SliceView` reports them, because it can tell the controller's
+ * own writes from those of others.
  *
- * @param isOwnStatusWrite whether a change of a RealServer needs no reconcile
+ * @param isOwnStatusWrite whether a change of a RealServer is only the controller's own write of its status, and so
+ * needs no reconcile
  * @returns a function that unsubscribes
  */
 export function watchRealServerTriggers(

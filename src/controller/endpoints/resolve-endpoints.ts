@@ -26,7 +26,7 @@ import {
 import { findContainerPorts, type FoundPorts } from './container-ports.ts';
 import { portRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';
-import { joinSlicePorts, joinTargetPort, type SlicePort } from './join-slice-ports.ts';
+import { matchSlicePorts, matchTargetPort, type SlicePort } from './join-slice-ports.ts';
 import { warnOfPodForwarding, type ForwardingLookup } from './pod-forwarding.ts';
 import { findServicePort } from './service-port.ts';
 import { effectivePorts, neededFamilies } from './virtual-service-needs.ts';
@@ -276,12 +276,12 @@ function gatherService(
     };
   }
   const targets = defaultTargets(realServer, lookup);
-  const fitting = fittingSlices(slices, realServer, lookup.virtualService);
+  const fitting = selectSlicesByFamily(slices, realServer, lookup.virtualService);
   for (const slice of fitting.toSorted((a, b) => compareText(a.name, b.name))) {
     const ports =
       target === undefined
-        ? joinSlicePorts(realServer, slice, virtualPorts)
-        : joinTargetPort(slice, target.port, { ...target, all: service?.ports ?? [] });
+        ? matchSlicePorts(realServer, slice, virtualPorts)
+        : matchTargetPort(slice, target.port, { ...target, all: service?.ports ?? [] });
     // Kubernetes leaves out a port if the pod lacks its named targetPort. `followsService` means that Kubernetes
     // manages the slice from the Service's selector.
     const lacksTargetPort = slice.followsService && slice.ports.length === 0;
@@ -424,7 +424,7 @@ function addressesOf(
 }
 
 /** Selects EndpointSlices by family, as `addressesOf` does for a pod. Each family has its own EndpointSlices. */
-function fittingSlices(
+function selectSlicesByFamily(
   slices: readonly EndpointSliceRecord[],
   realServer: RealServerResource,
   virtualService: VirtualServiceResource | undefined,

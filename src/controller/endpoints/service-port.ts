@@ -1,11 +1,11 @@
 import type { RealServerResource } from '#api';
 import type { Reason } from '#base';
 import type { ServicePort, ServicePortsRecord } from '#cluster';
-import type { JoinablePort } from './join-slice-ports.ts';
+import type { VirtualPortFields } from './join-slice-ports.ts';
 
 /** The port of a Service that a RealServer names, and the virtual port that it serves. */
 export type ServicePortChoice =
-  | { readonly kind: 'found'; readonly port: ServicePort; readonly virtualPort: JoinablePort }
+  | { readonly kind: 'found'; readonly port: ServicePort; readonly virtualPort: VirtualPortFields }
   | { readonly kind: 'absent'; readonly absence: { readonly reason: Reason; readonly message: string } };
 
 /**
@@ -16,7 +16,7 @@ export type ServicePortChoice =
  */
 export function findServicePort(
   { metadata, spec }: RealServerResource,
-  virtualPorts: readonly JoinablePort[] | undefined,
+  virtualPorts: readonly VirtualPortFields[] | undefined,
   service: ServicePortsRecord | undefined,
 ): ServicePortChoice | undefined {
   const { name = '', namespace = metadata.namespace, port: desired } = spec.serviceRef ?? {};

@@ -46,6 +46,8 @@ export class SliceWriter {
     signal: AbortSignal,
   ): Promise<void> {
     for (let conflicts = 0; ; conflicts++) {
+      // `orphans` name this RealServer, but belong to an older one with the same name, or were created by another
+      // client.
       const { own, orphans } = this.#slices.slicesOf(owner);
       const writes = planSliceWrites({ owner, own, orphans, entries: entriesFor(own) });
       const conflicting = await this.#perform(owner, writes, signal);

@@ -15,6 +15,7 @@ import { labelValueOf, sliceName } from './slice-names.ts';
 /** An endpoint as a slice contains it, with the ports that its slice must have. */
 export interface SliceEntry {
   readonly address: string;
+  /** `ports` as text, by `formatPortsKey`. Endpoints with the same key can share a slice. */
   readonly portsKey: string;
   readonly ports: readonly SlicePort[];
   readonly entry: Endpoint;
@@ -130,7 +131,8 @@ export function sliceEntryOf(
 
 /**
  * Returns the entry for an endpoint of a backup RealServer. It is written as draining with the flag `backup`, because a
- * director of 0.5.0 ignores that flag, and would send clients to a serving endpoint or a last resort.
+ * director of 0.5.0 ignores that flag. That director would send clients to a serving endpoint, and also to a last
+ * resort, which is a draining endpoint that gets clients while no other serves.
  */
 export function backupEntryOf(endpoint: ResolvedEndpoint): SliceEntry {
   const draining = sliceEntryOf({ ...endpoint, phase: 'Draining', isLastResort: false });

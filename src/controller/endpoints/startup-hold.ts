@@ -9,7 +9,7 @@ import {
   type Timers,
 } from '#base';
 
-/** What would be removed from the slices according to the present stores. */
+/** The endpoints that would be removed from the RealServerSlices according to the present stores. */
 export interface RemovalCount {
   /** Endpoints in all slices. */
   readonly existing: number;
@@ -52,7 +52,7 @@ export class StartupHold {
   /** Checks the first computation for a mass removal, and relists until a list confirms it or the signal aborts. */
   begin(signal: AbortSignal): void {
     const { clock, logger } = this.#options;
-    const count = this.#countRemovals(clock.monotonicMs());
+    const count = this.#updateHold(clock.monotonicMs());
     if (this.#held === undefined) return;
     logger.warn('most endpoints would be removed after the start; they stay until a second list agrees', {
       endpoints: count.existing,
@@ -69,7 +69,7 @@ export class StartupHold {
     return this.#held?.keys.has(endpointName(realServer, address)) === true;
   }
 
-  #countRemovals(listStartedMs: number): RemovalCount {
+  #updateHold(listStartedMs: number): RemovalCount {
     const { clock, countRemovals } = this.#options;
     const count = countRemovals();
     const { existing, removed } = count;
@@ -102,7 +102,7 @@ export class StartupHold {
         await pause(timers, relistRetryMs, signal);
         continue;
       }
-      this.#countRemovals(listStartedMs);
+      this.#updateHold(listStartedMs);
       if (this.#held !== undefined) continue;
       logger.info('a second list decided which endpoints are removed');
       for (const name of held.keys) onEnd(name.slice(0, name.indexOf(' ')));

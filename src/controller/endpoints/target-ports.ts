@@ -1,10 +1,13 @@
-/** Resolves `targetPort` of the virtual ports. Slices get only numbers, so directors need not know the field. */
+/**
+ * This file resolves the `targetPort` of a VirtualService's ports. RealServerSlices get only port numbers, so directors
+ * need not know that field.
+ */
 import type { VirtualPort } from '#api';
 import type { PodRecord } from '#cluster';
 import { describeMissingPorts, type FoundPorts } from './container-ports.ts';
-import type { JoinablePort, SlicePort } from './join-slice-ports.ts';
+import type { VirtualPortFields, SlicePort } from './join-slice-ports.ts';
 
-export type TargetedPort = JoinablePort & Pick<VirtualPort, 'targetPort'>;
+export type TargetedPort = VirtualPortFields & Pick<VirtualPort, 'targetPort'>;
 
 /**
  * Gives the accepted virtual ports (those in the status) their target ports from the spec. While an edit waits or is
@@ -12,7 +15,7 @@ export type TargetedPort = JoinablePort & Pick<VirtualPort, 'targetPort'>;
  * slices.
  */
 export function withTargetPorts(
-  accepted: readonly JoinablePort[],
+  accepted: readonly VirtualPortFields[],
   requested: readonly VirtualPort[],
   stored: () => readonly SlicePort[],
 ): readonly TargetedPort[] {

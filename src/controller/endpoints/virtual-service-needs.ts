@@ -6,18 +6,22 @@ import {
   type VirtualServiceResource,
 } from '#api';
 import { ipFamily, isJsonSubset, isEqualJson, memoize, tryParseCidr, type IpFamily } from '#base';
-import type { JoinablePort } from './join-slice-ports.ts';
+import type { VirtualPortFields } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */
 interface Needs {
   readonly families: ReadonlySet<IpFamily>;
-  readonly ports: readonly JoinablePort[];
+  readonly ports: readonly VirtualPortFields[];
   readonly hasServers: boolean;
 }
 
-/** It is memoised, because resources are never changed in place, and parsing their status takes time. */
+/**
+ * Reads from a VirtualService what it requires of its endpoints. It is memoised, because resources are never changed in
+ * place, and parsing their status takes time.
+ */
 const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
-  // Directors serve the accepted ports. Before there are any, the requested ones are the best guess.
+  // The addresses and ports in the status count, because directors serve those. Before there are any, the requested
+  // ones are the best guess.
   const { conditions: _unused, ...status } = virtualService.status ?? {};
   const { addresses, ports, counts, intercept } = readVirtualServiceStatus({ status });
   const families =
@@ -34,7 +38,10 @@ const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
   };
 });
 
-/** Whether two versions of a VirtualService need the same endpoints. Its status changes with every endpoint. */
+/**
+ * Whether two versions of a VirtualService need the same endpoints. Only the relevant parts of the status are compared,
+ * because the rest changes with every endpoint.
+ */
 export function needsSameEndpoints(before: VirtualServiceResource, after: VirtualServiceResource): boolean {
   const [last, next] = [needsOf(before), needsOf(after)];
   return (
@@ -49,7 +56,7 @@ export function needsSameEndpoints(before: VirtualServiceResource, after: Virtua
 export function effectivePorts(
   virtualService: VirtualServiceResource | undefined,
   { virtualServiceRef }: Pick<RealServerSpec, 'virtualServiceRef'>,
-): readonly JoinablePort[] | undefined {
+): readonly VirtualPortFields[] | undefined {
   if (virtualService === undefined) return undefined;
   const { ports } = needsOf(virtualService);
   const portName = virtualServiceRef?.port;

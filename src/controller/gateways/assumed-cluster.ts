@@ -115,6 +115,7 @@ export class AssumedCluster {
   }
 }
 
+/** Wraps a parsed manifest as a `KubeObject`, so that the parsers for objects from a cluster can read it. */
 export function asObject({
   metadata,
   spec,

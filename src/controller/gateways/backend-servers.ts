@@ -11,7 +11,10 @@ export interface GatewayLookup extends BackendLookups {
   addressFamilies(gateway: GatewayRecord): readonly IpFamily[];
   /** Returns why all endpoints of a RealServer are rejected, if they are. */
   rejectionOfAll(realServer: ObjectKey): string | undefined;
-  /** Returns the IP families that the endpoints of a VirtualService need, or undefined if it does not exist. */
+  /**
+   * Returns the IP families of a VirtualService's addresses, which its endpoints must have too, or undefined if it does
+   * not exist.
+   */
   neededFamilies(virtualService: ObjectKey): ReadonlySet<IpFamily> | undefined;
 }
 

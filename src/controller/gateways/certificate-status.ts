@@ -145,8 +145,9 @@ export function isUnusedTlsListener({
   ingresses,
 }: Pick<AttachedListener, 'listener' | 'ingresses'>): boolean {
   const { isForIngresses = false, certificateRefs = [] } = listener.tls ?? {};
-  const hosts = (ingresses?.secrets.size ?? 0) + (ingresses?.passthroughRoutes?.size ?? 0);
-  return terminatesTls(listener) && isForIngresses && certificateRefs.length === 0 && hosts === 0;
+  // `secrets` and `passthroughRoutes` are the certificates and the `ssl-passthrough` hosts of the listener's Ingresses.
+  const ingressTlsCount = (ingresses?.secrets.size ?? 0) + (ingresses?.passthroughRoutes?.size ?? 0);
+  return terminatesTls(listener) && isForIngresses && certificateRefs.length === 0 && ingressTlsCount === 0;
 }
 
 function checkServerCertificates(

@@ -60,6 +60,7 @@ export function routabilityProblems({ restrictedRoutability = [] }: GatewayRecor
 }
 
 export function addressProblems(gateway: GatewayRecord): readonly Problem[] {
+  // The Gateway asks only for addresses of restricted `routability`, and so has none left.
   if (lacksPublicAddress(gateway)) return routabilityProblems(gateway);
   const unsupported = gateway.addresses.find(({ type }) => type !== 'IPAddress');
   if (unsupported !== undefined) {

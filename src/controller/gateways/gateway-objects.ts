@@ -92,6 +92,7 @@ export function gatewayObjects(
     ...addressFields(gateway, lookup.addressFamilies(gateway)),
     ports: portsFor(served),
     ...fieldsOfAnnotations(gateway, 'Gateway'),
+    // On the address of a node, NAT goes without SNAT to the pods of that node, which keeps client addresses.
     ...(readAnnotations(gateway).forwarding === 'NAT' && localPodForwarding),
     scheduler: schedulerOf(gateway, policy),
   });

@@ -316,6 +316,7 @@ export class GatewayReconciler {
     });
     // The forwarding method with which this Gateway could keep client addresses.
     const method = isOnNode ? 'NAT' : 'DR';
+    // `switchedPorts` are the ports that are forwarded to the L7 switches.
     const proxyProtocolProblem =
       desired.switchedPorts.length === 0
         ? undefined
@@ -328,8 +329,10 @@ export class GatewayReconciler {
     if (problems.length === 0)
       problems.push(...(await this.#problemsOfNames(gateway, desired.objects, signal)));
     if (problems.length === 0)
-      problems.push(...(this.#switches?.problemsOfPorts(key, desired.switchedPorts.length) ?? []));
+      problems.push(...(this.#switches?.checkPortQuotas(key, desired.switchedPorts.length) ?? []));
     const desiredVirtualService = desired.objects.find(({ type }) => type === virtualServiceType);
+    // `isPublished` says whether the Service in front of the L7 switches already tells them that client addresses are
+    // kept.
     const { keepsClients: keepsClientIps, waitMs: snatWaitMs = Infinity } = this.#snatEnds.evaluate(key, {
       wantsClientIps: keepsClientAddresses(gateway, method),
       isPublished: switchService?.keepsClients === true,
@@ -342,6 +345,8 @@ export class GatewayReconciler {
       // other problems, so that the previous objects stop serving.
       if (problems.length === 0 || lacksPublicAddress(gateway))
         result = await this.#serve(gateway, { ...desired, keepsClients: keepsClientIps }, signal);
+      // Only the source ranges are applied. `isClosed` means that they admit no client, because those that the user
+      // wrote cannot be served.
       else if ((await this.#applySourceRanges(gateway, signal))?.isClosed === true)
         problems.push(invalidRangesProblem);
     });
@@ -435,6 +440,10 @@ export class GatewayReconciler {
     return ![...rejected].some((route) => isAlreadyAdmitted(route, withSetListeners));
   }
 
+  /**
+   * Records warning events about the Gateway's addresses and annotations. Captured addresses are VIPs that a Service
+   * lists in `externalIPs`, and hints are the annotations of other load balancers.
+   */
   #warn(gateway: GatewayRecord, status: GatewayStatus): WorkResult {
     const { namespace, name, uid } = gateway;
     const { addressPools, servicePorts } = this.#options.kinds;
@@ -519,6 +528,7 @@ export class GatewayReconciler {
     const { removable, kept, waitMs } = this.#superseded.evaluate(gateway, objects, (realServer) =>
       this.#mayKeepService(gateway, realServer),
     );
+    // `granted` has the Services of other namespaces that RealServers use, by the name of the RealServer.
     const services = new Map(
       [...granted].map(([name, service]) => [objectKey({ namespace, name }), service]),
     );

@@ -51,6 +51,7 @@ export interface GatewayStatusInput {
   readonly virtualService: VirtualServiceResource | undefined;
   /** Why the API server does not store the generated objects. */
   readonly rejection: Problem | undefined;
+  /** What listeners need from the cluster, such as the CRDs of routes and ready L7 switches. */
   readonly cluster: ListenerPrerequisites;
   readonly certificates: CertificateLookup;
   /** RFC 3339 */

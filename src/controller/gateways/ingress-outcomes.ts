@@ -40,6 +40,7 @@ export function predictIngressOutcomes(
   resources: GroupedResources,
   values: ChartValues,
 ): readonly IngressOutcome[] {
+  // This looks up Gateways, classes and Services as the cluster would have them with these manifests and chart values.
   const cluster = new AssumedCluster(resources, values);
   const pools = [
     ...resources.addressPools.map(({ spec }) => spec),

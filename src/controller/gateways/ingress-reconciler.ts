@@ -150,6 +150,7 @@ export class IngressReconciler {
       warnings: [
         ...problems,
         ...report.problems,
+        // For a canary Ingress, the report has its routes with the backends that depend on its main Ingress.
         ...this.#checkBackends(report.canaries ?? routes),
         ...certificateWarnings,
         ...passwordWarnings,

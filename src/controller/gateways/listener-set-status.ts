@@ -34,9 +34,9 @@ export function listenerSetStatuses(
     if (isRejected)
       return rejected(set, { reason: 'ParentNotAccepted', message: `${parent} is not accepted.` }, now);
     const listeners = setListeners.map((attached) => statusOf(attached, set));
-    const areBroken = setListeners.map((attached) => isListenerBroken(attached, input));
+    const isBrokenByIndex = setListeners.map((attached) => isListenerBroken(attached, input));
     const validConditions = listeners
-      .filter((_, index) => areBroken[index] === false)
+      .filter((_, index) => isBrokenByIndex[index] === false)
       .flatMap(({ conditions }) => conditions.filter(({ type }) => type === 'Programmed'));
     // As in a Gateway, a new listener keeps `Programmed` false until it accepts connections. A listener that a user
     // must repair does not.
@@ -52,7 +52,7 @@ export function listenerSetStatuses(
       return { ...rejected(set, problem, now), listeners };
     }
     const { type, status, reason, message } = programmed;
-    const accepted = areBroken.includes(true)
+    const accepted = isBrokenByIndex.includes(true)
       ? trueCondition(
           'Accepted',
           'ListenersNotValid',

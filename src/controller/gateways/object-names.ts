@@ -4,7 +4,7 @@ import { shortHash } from '../endpoints/slice-names.ts';
 import { portNameOf } from '#gateway';
 
 /** A port of a Service. */
-export interface ServiceAddress {
+export interface ServicePortRef {
   readonly namespace: string;
   readonly service: string;
   readonly port: number;
@@ -41,7 +41,7 @@ export function switchServerNameOf(
 export function realServerNameOf(
   gateway: Pick<GatewayRecord, 'namespace' | 'name'>,
   listener: Pick<GatewayListener, 'protocol' | 'port'>,
-  backend: ServiceAddress | undefined,
+  backend: ServicePortRef | undefined,
 ): string {
   const prefix = `${virtualServiceNameOf(gateway)}.${portNameOf(listener)}`;
   if (backend === undefined) return `${prefix}.refused`;

@@ -30,6 +30,7 @@ interface RouteQuotasOptions {
   readonly enqueue: (key: string) => void;
 }
 
+/** A Gateway with its attached routes, as they are counted against the quotas. */
 interface CountedGateway extends GatewayRoutes {
   /** The objects that it was made from, to detect a change. */
   readonly inputs: readonly unknown[];
@@ -70,9 +71,9 @@ export class RouteQuotas {
   }
 
   /**
-   * Turns a route's attachment into a rejection if the route is over a quota. An accepted route keeps its place in the
-   * quotas, so a new or edited route is checked before it gets a status. For other routes the last result will do,
-   * which saves counting all routes for each status that is written.
+   * Turns a route's attachment to a Gateway into a rejection if the route is over a quota. An accepted route keeps its
+   * place in the quotas, so a new or edited route is checked before it gets a status. For other routes the last result
+   * will do, which saves counting all routes for each status that is written.
    */
   applyTo(attachment: Attachment, route: ServedRoute, gateway: ObjectKey): Attachment {
     if (attachment.kind === 'refused' || !('hostnames' in route)) return attachment;
@@ -129,7 +130,10 @@ export class RouteQuotas {
   }
 }
 
-/** The Gateways that the L7 switches count too: ours, and those that are still served while their class is missing. */
+/**
+ * Lists the Gateways whose routes count against the quotas, as they do in the L7 switches: ours, and those that are
+ * still served while their class is missing.
+ */
 function listCounted({ gateways, gatewayClasses, switchServices }: TrackedKinds): readonly GatewayRecord[] {
   if (switchServices === undefined) return [];
   let served: ReadonlySet<string> | undefined;

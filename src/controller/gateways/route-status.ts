@@ -27,8 +27,8 @@ export interface EvaluatedParent {
   readonly backends: readonly Backend[];
   readonly readiness: BackendReadiness;
   /**
-   * A note for backend errors, if the connections of an invalid backend go to the other backends instead of being
-   * refused.
+   * What happens to the connections of an invalid backend, as a sentence for the status. It is set only if they go to
+   * the other backends instead of being refused.
    */
   readonly shareNote: string | undefined;
 }
@@ -62,7 +62,7 @@ export function routeParents(
       ({ controllerName, parentRef: storedRef }) =>
         controllerName === gatewayControllerName && isEqualJson(storedRef, rawParentRef),
     );
-    const rejectedRules = messagesOfRules(route);
+    const rejectedRules = findRejectedRules(route);
     const desired = [
       withSourceRangeNotes(acceptedCondition(parent, rejectedRules), route, parent),
       resolvedRefsCondition(backends, shareNote ?? invalidBackendEffects[route.kind], [
@@ -123,7 +123,7 @@ interface RejectedRules {
   readonly isAll: boolean;
 }
 
-function messagesOfRules(route: ServedRoute): RejectedRules {
+function findRejectedRules(route: ServedRoute): RejectedRules {
   const rules = 'rules' in route ? route.rules : [];
   const messages = rules.flatMap((rule) =>
     // A `closed` rule still matches its requests, and fails them.

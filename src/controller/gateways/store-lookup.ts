@@ -71,7 +71,10 @@ export function certificateReport({ certificateReports }: TrackedKinds): Certifi
   return report ?? new Map();
 }
 
-/** Returns what the L7 switches report about the DNS name of a backend. */
+/**
+ * Returns what the L7 switches report about the DNS name of a backend. Their report on certificates carries these
+ * problems too.
+ */
 export function dnsProblemOf(kinds: TrackedKinds, backend: Backend): string | undefined {
   if (backend.kind !== 'found' || backend.externalName === undefined) return undefined;
   return certificateReport(kinds).get(dnsBackendKey(backend.ref, backend.port.port));
@@ -212,6 +215,7 @@ export function namespaceLabelLookup({ namespaces }: TrackedKinds) {
 /** Whether every kind of the Gateway API has been listed, or is known to be missing. */
 export function areGatewayKindsListed(kinds: TrackedKinds): boolean {
   const { gatewayClasses, gateways, referenceGrants, switchServices, certificateReports } = kinds;
+  // `routeDefinitions` watches the CRD of HTTPRoute, which shows whether routes can have retries.
   const { backendTlsPolicies, routeDefinitions } = kinds;
   const switchKinds = [switchServices, certificateReports, backendTlsPolicies, routeDefinitions];
   const all = [

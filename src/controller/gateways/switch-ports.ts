@@ -40,7 +40,9 @@ interface PortChecks {
 }
 
 export interface ClosedPorts {
-  /** Why a port accepts no connections. The reason is `DelayedTransition` if it has never done so. */
+  /**
+   * Why a port accepts no connections. The reason is `Pending` if it has never done so, and otherwise `NoResources`.
+   */
   readonly closed: ReadonlyMap<number, Problem>;
   /** When to ask again although nothing changes. */
   readonly waitMs: number | undefined;
@@ -69,7 +71,7 @@ export class SwitchPorts {
   ): ClosedPorts {
     const key = objectKey(gateway);
     const last = this.#gateways.get(key);
-    // A new leader takes over the ports that had opened.
+    // Without an earlier evaluation, as after a change of the leader, the stored status tells which ports had opened.
     const isNew = last?.uid !== gateway.uid;
     const firstPassMsByPort = isNew
       ? new Map(this.#portsInStatus(gateway, listeners, 'Programmed').map((port) => [port, -Infinity]))
@@ -83,8 +85,8 @@ export class SwitchPorts {
     for (const { listener, problem } of listeners) {
       if (problem !== undefined || !needsSwitch(listener)) continue;
       const { port } = listener;
-      // An open port stays open until a director reports a failure. Only the index of failures (`trouble`) is read, so
-      // that other reports do not wake the Gateway.
+      // An open port stays open until a director reports a failure. Only the index `trouble` is read, which lists the
+      // directors that reject the object or have no server up for it, so that other reports do not wake the Gateway.
       if (
         firstPassMsByPort.get(port) === -Infinity &&
         this.#kinds.directors.store.byIndex('trouble', object).length === 0
@@ -123,7 +125,8 @@ export class SwitchPorts {
     reason: Reason,
   ): readonly number[] {
     const hasReason = ({ name, origin }: GatewayListener): boolean => {
-      // `origin.set` lacks the statuses of its listeners.
+      // A listener from a ListenerSet has an `origin`. The ListenerSet in it lacks the statuses of its listeners, so it
+      // is read from the store.
       const owner = origin ? this.#kinds.listenerSets.store.get(objectKey(origin.set)) : gateway;
       const stored = owner?.status.listeners.find((listener) => listener.name === (origin?.name ?? name));
       return (stored?.conditions ?? []).some(

@@ -36,8 +36,8 @@ export interface DesiredSwitchService {
   /** Whether no director applies SNAT any more, so that the L7 switches see client addresses. */
   readonly keepsClients: boolean;
   /**
-   * The VIPs of the Gateway. They exclude the address of a node, which the Gateway may still have, because kube-proxy
-   * would serve it on all nodes.
+   * The VIPs of the Gateway. If the Gateway also has the address of a node, that is left out, because kube-proxy would
+   * serve it on all nodes.
    */
   readonly addresses: readonly string[];
   /** The Gateway's class. It owns the Service, so deleting the class deletes the Service too. */
@@ -69,7 +69,7 @@ export interface SwitchServiceRef {
  */
 export class SwitchServices {
   readonly #options: SwitchServicesOptions;
-  /** Our own writes, because the store may lag. */
+  /** The Services that this process has written, by Gateway, because the store may not show them yet. */
   readonly #written = new Map<ObjectKey, { readonly ports: readonly SwitchPort[]; readonly uid: string }>();
 
   constructor(options: SwitchServicesOptions) {
@@ -87,11 +87,13 @@ export class SwitchServices {
   }
 
   /** Returns why a Gateway cannot have this many ports. It may always keep as many as it has. */
-  problemsOfPorts(gateway: ObjectKey, count: number): readonly Problem<'LimitExceeded'>[] {
+  checkPortQuotas(gateway: ObjectKey, count: number): readonly Problem<'LimitExceeded'>[] {
+    // The quotas count the ports in the Services of the Gateways, one Service for each.
     const { store } = this.#options.services;
     if (count === 0) return [];
     const existing = this.#written.get(gateway) ?? store.get(objectKey(this.refOf(gateway)));
-    // Only a Gateway that asks for more reads the Services of others, and is enqueued when they change.
+    // Only a Gateway that asks for more ports reads the Services of other Gateways. Reads are tracked, so only then is
+    // it enqueued when they change.
     if (count <= (existing?.ports.length ?? 0)) return [];
     const counts = new Map([...store.values()].map((service) => [service.gateway, service.ports.length]));
     for (const [key, { ports }] of this.#written) counts.set(key, ports.length);

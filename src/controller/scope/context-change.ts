@@ -36,7 +36,10 @@ export function affectsAllStatuses(before: DecisionContext, after: DecisionConte
   );
 }
 
-/** Whether it is the same director in the same role, and has lost nothing that it had programmed. */
+/**
+ * Whether it is the same director in the same role, and has lost nothing that it had programmed. `programmedThrough`
+ * has, for each kind, the resource version that the director has applied.
+ */
 function isContinuedBy(before: LiveDirector, after: LiveDirector | undefined): boolean {
   return (
     after !== undefined &&

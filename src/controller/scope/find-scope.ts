@@ -22,14 +22,14 @@ export interface Scope {
 interface LastDecisions {
   /** The specs of the VirtualAddress objects, which record who holds each address. */
   readonly records: AddressRecords;
-  /** What each VirtualService had at its last decision. */
+  /** The addresses and RealServers that each VirtualService had at its last decision. */
   readonly footprints: Footprints;
 }
 
 /**
  * Extends some services and addresses to a scope that nothing outside affects. A service adds the addresses that it has
- * or names, and an address adds the services that hold it. A sharing key, or a pool's limit per namespace, adds all
- * services of the namespace.
+ * or names, and an address adds the services that hold it. A sharing key (`sharedAs`), or a pool's limit per namespace,
+ * adds all services of the namespace.
  */
 export function findScope(
   parts: readonly ClusterPart[],

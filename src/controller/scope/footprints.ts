@@ -12,8 +12,8 @@ export interface TableSize {
 }
 
 /**
- * What a VirtualService had at its last decision. It is kept after the objects are deleted, so that the next decision
- * knows what they affected.
+ * What a VirtualService had at its last decision, which is a run of the controller's `decide`. It is kept after the
+ * objects are deleted, so that the next decision knows what they affected.
  */
 export interface Footprint extends TableSize {
   /** The addresses that are recorded for it. */
@@ -47,7 +47,8 @@ export class Footprints {
 
   /**
    * Whether the cluster may exceed a director's limits on IPVS services or entries, before or after these services get
-   * new sizes. `plan` then divides the limits among all services, so a partial decision is not enough.
+   * new sizes. `plan` then divides the limits among all services, so all must be decided again, and not only the
+   * changed ones.
    */
   mayExceedLimits(sizes: Iterable<readonly [ObjectKey, TableSize]>): boolean {
     let next = this.#total;
@@ -113,8 +114,8 @@ export function wantedAddresses({ virtualService, owner }: ServiceObjects): read
 }
 
 /**
- * Returns the addresses of a service's real servers. They matter for the scope, because a real server must not have a
- * VIP, and no pool assigns a real server's address.
+ * Returns the addresses of a service's real servers. They decide which other services must be decided together with
+ * this one, because a real server must not have a VIP, and no pool assigns a real server's address.
  */
 export function serverAddresses({
   virtualService,

@@ -24,26 +24,31 @@ export function warnOfIgnoredHints(
       `otherwise correct or remove ${key}.`,
   });
   const isGranted = (text: string): boolean => granted.some((ip) => ip === tryParseIpAddress(text));
-  const lacking = (addresses && splitList(addresses.value)?.filter((text) => !isGranted(text))) ?? [];
+  const missingAddresses =
+    (addresses && splitList(addresses.value)?.filter((text) => !isGranted(text))) ?? [];
   const families = 'ipFamilies' in owner ? owner.ipFamilies : undefined;
   const isOfOtherFamily = (text: string): boolean => {
     const ip = tryParseIpAddress(text);
     return ip !== undefined && families?.includes(ipFamily(ip)) === false;
   };
-  const contains = (candidate: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
+  const hasGrantedAddress = (candidate: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
     granted.some((ip) => candidate?.spec.addresses.some((range) => isInIpRange(ip, range)) === true);
   // `poolOutline` leaves out the status of a pool, so that a change of it does not wake this reconcile.
-  const all = pools.part(poolOutline);
+  const poolsByName = pools.part(poolOutline);
   // An address that is in no pool any more has its own warning. It may well have come from the pool in the annotation,
   // so it is not reported here.
   const isOfOtherPool =
     pool !== undefined &&
-    !contains(all.get(pool.value)) &&
-    (all.get(pool.value) === undefined || [...all.values()].some(contains));
+    !hasGrantedAddress(poolsByName.get(pool.value)) &&
+    (poolsByName.get(pool.value) === undefined || [...poolsByName.values()].some(hasGrantedAddress));
   return [
-    ...(addresses === undefined || lacking.length === 0
+    ...(addresses === undefined || missingAddresses.length === 0
       ? []
-      : [lacking.every(isOfOtherFamily) ? lacksFamily(addresses, lacking) : ignored(addresses, 'addresses')]),
+      : [
+          missingAddresses.every(isOfOtherFamily)
+            ? lacksFamily(addresses, missingAddresses)
+            : ignored(addresses, 'addresses'),
+        ]),
     ...(isOfOtherPool ? [ignored(pool, 'address-pool')] : []),
   ];
 }

@@ -14,20 +14,20 @@ type AnnotationRule = { readonly kinds: readonly AnnotatedKind[] } & (
   | { readonly readBy: 'addressRequests' | 'policyKeyOf' | 'needsRangesOnNodes' }
 );
 
-const both = ['Service', 'Gateway'] as const;
+const bothKinds = ['Service', 'Gateway'] as const;
 
 /**
  * The supported annotations. Some apply to one kind only, because a Gateway has a spec field for its policy, and a
  * Service has fields for IP families and source ranges.
  */
 const annotationRules = {
-  addresses: { kinds: both, readBy: 'addressRequests' },
+  addresses: { kinds: bothKinds, readBy: 'addressRequests' },
   'address-families': { kinds: ['Gateway'], readBy: 'addressRequests' },
-  'address-pool': { kinds: both, readBy: 'addressRequests' },
-  'shared-address': { kinds: both, readBy: 'addressRequests' },
-  scheduler: { kinds: both, field: 'scheduler', toValue: (name) => name },
-  'weight-policy': { kinds: both, field: 'weightPolicy', toValue: (type) => ({ type }) },
-  forwarding: { kinds: both, field: 'forwarding', toValue: (method) => ({ method, deliverTo: 'Node' }) },
+  'address-pool': { kinds: bothKinds, readBy: 'addressRequests' },
+  'shared-address': { kinds: bothKinds, readBy: 'addressRequests' },
+  scheduler: { kinds: bothKinds, field: 'scheduler', toValue: (name) => name },
+  'weight-policy': { kinds: bothKinds, field: 'weightPolicy', toValue: (type) => ({ type }) },
+  forwarding: { kinds: bothKinds, field: 'forwarding', toValue: (method) => ({ method, deliverTo: 'Node' }) },
   policy: { kinds: ['Service'], readBy: 'policyKeyOf' },
   'ip-mode': { kinds: ['Service'], readBy: 'needsRangesOnNodes' },
   'source-ranges': { kinds: ['Gateway'], field: 'sourceRanges', toValue: splitList },
@@ -137,6 +137,10 @@ export function addressRequests(
   };
 }
 
+/**
+ * Returns warnings for those of the `harmlessAnnotations` that have no effect on this kind, each with advice on what to
+ * write instead.
+ */
 export function warnOfWrongKindAnnotations(
   { name, annotations }: Annotated & { readonly name: string },
   kind: AnnotatedKind,

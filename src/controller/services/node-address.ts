@@ -21,6 +21,7 @@ export function isNodeAddress(text: string, kinds: TrackedKinds): boolean {
   );
 }
 
+/** Returns the address pools, with the labels of one namespace, by which a pool may admit it. */
 export function readPools(namespace: string, { addressPools, namespaces }: TrackedKinds): Pools {
   const pools = [...addressPools.store.part(poolOutline).values()];
   const labels = new Map([[namespace, namespaces.store.get(namespace)?.labels ?? {}]]);

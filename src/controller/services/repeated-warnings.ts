@@ -4,7 +4,10 @@ import type { EventRecorder, ObjectReference, WorkResult } from '#kube';
 /** How often a Warning is repeated. Events expire after an hour. */
 const repeatMs = 30 * 60_000;
 
-/** The event for the end of a problem. Its message is this prefix and the message of the Warning. */
+/**
+ * A Normal event with this reason marks the end of a problem. Its message is this prefix and the message of the
+ * Warning.
+ */
 const resolved = { reason: 'Resolved', prefix: 'This no longer applies: ' } as const;
 
 export interface Warning extends Problem {

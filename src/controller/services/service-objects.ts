@@ -81,18 +81,18 @@ export function translateService(
     [virtualServiceType, { ...defaultFlags(service, fields), ...fields }],
     [realServerType, { virtualServiceRef: { name }, serviceRef: { name } }],
   ] as const;
-  const objects = specs.flatMap(([type, written]): DesiredObject[] => {
+  const objects = specs.flatMap(([type, writtenSpec]): DesiredObject[] => {
     const parsed = parseResource({
       apiVersion,
       kind: type.kind,
       metadata: { namespace, name },
-      spec: written,
+      spec: writtenSpec,
     });
     if (!parsed.ok) {
       problems.push(...parsed.problems.map((problem) => toServiceProblem(problem, service, policy)));
       return [];
     }
-    return [{ type, name, written, spec: parsed.resource.spec as DesiredObject['spec'] }];
+    return [{ type, name, written: writtenSpec, spec: parsed.resource.spec as DesiredObject['spec'] }];
   });
   return problems.length === 0 ? { kind: 'served', objects } : { kind: 'refused', problems };
 }
@@ -102,7 +102,8 @@ export function usesNodeAddress(
   service: ServiceRecord,
   lookup: Parameters<typeof getsNodeAddress>[2],
 ): boolean {
-  // `hints.assigned` are the addresses that the controller has recorded on the Service, which survive a backup.
+  // `hints.assignedAddresses` are the addresses that the controller has recorded on the Service, which survive a
+  // backup.
   const known = [...service.hints.assignedAddresses, ...service.ingress.flatMap(({ ip }) => ip ?? [])];
   const requests = { named: desiredAddresses(service), known, families: service.ipFamilies };
   return getsNodeAddress(service, requests, lookup);
@@ -146,7 +147,10 @@ function defaultFlags(
   return hashesPorts ? { schedulerFlags: ['mh-port'] } : {};
 }
 
-/** With Local, each node's rules pick the pod, and its `healthCheckNodePort` reports whether it has any. */
+/**
+ * Returns the fields for `externalTrafficPolicy: Local`, with which packets are delivered to nodes. Each node's rules
+ * pick the pod, and its `healthCheckNodePort` reports whether it has any.
+ */
 function deliveryFields(
   { externalTrafficPolicy, healthCheckNodePort: port }: ServiceRecord,
   { forwarding: method = 'DR' }: Annotations,
@@ -163,6 +167,7 @@ function addressFields(service: ServiceRecord, annotations: Annotations): object
   const wanted = desiredAddresses(service);
   const families = wanted.length === 0 ? ipFamilies : keptFamilies(service);
   const chosen = addressRequests(annotations, { wanted, families });
+  // With `LeaveOut`, the service is still served if it cannot get an address of every family.
   return families.length > 0 && ipFamilyPolicy === 'PreferDualStack'
     ? { ...chosen, missingAddresses: 'LeaveOut' }
     : chosen;

@@ -158,16 +158,18 @@ export class ServiceReconciler {
     const { problems, rejection } = await this.#writeObjects(service, signal);
     const virtualService = ownedBy(service, kinds.virtualServices.store.get(key));
     const realServer = ownedBy(service, kinds.realServers.store.get(key));
+    // An outage is a condition of the generated objects that keeps clients from being served, in terms of the Service.
     const outages = virtualService === undefined ? [] : outagesOf(service, virtualService, realServer);
     const records = kinds.virtualAddresses.store;
     // A VirtualService that is being created will take over the published addresses, so they are given up only if it
     // cannot be created.
     const cannotBeCreated = virtualService === undefined && (problems.length > 0 || rejection !== undefined);
+    // Whether it is settled which addresses the Service gets.
     const isDecided = cannotBeCreated || virtualService?.status !== undefined;
     if (virtualService !== undefined) this.#served.set(key, service.uid);
     const granted = virtualService ? storedStatus(virtualService).status.addresses.map(({ ip }) => ip) : [];
-    // `hints.assigned` are the addresses that we have recorded in an annotation of the Service, so that they survive a
-    // backup.
+    // `hints.assignedAddresses` are the addresses that we have recorded in an annotation of the Service, so that they
+    // survive a backup.
     const assigned = granted.length > 0 ? granted : service.hints.assignedAddresses;
     const status = serviceStatus(service, {
       problems,
@@ -188,16 +190,17 @@ export class ServiceReconciler {
     const accepted = status.conditions.find(({ type }) => type === acceptedCondition);
     const isRejected = problems.length === 0 && accepted?.status === 'False';
     const publishedIps = service.ingress.flatMap(({ ip }) => ip ?? []);
-    const next = status.loadBalancer.ingress.flatMap(({ ip }) => ip ?? []);
+    const nextPublishedIps = status.loadBalancer.ingress.flatMap(({ ip }) => ip ?? []);
     const result = this.#warnings.update(referTo(service), [
       ...problems,
-      // The rejection of a VirtualService has its own first event, so it is only repeated here.
+      // A rejected VirtualService gets its first event elsewhere, so `Repeat` records only the repetitions here. A
+      // number in `after` delays the first event, and an outage with `isQuiet` gets none.
       ...(isRejected ? [{ ...accepted, after: 'Repeat' as const }] : []),
       ...outages.flatMap((outage) => (outage.isQuiet ? [] : [{ after: outageDelayMs, ...outage }])),
       ...this.#hazardsOf(service),
       ...warnOfWrongKindAnnotations(service, 'Service'),
       ...warnOfIgnoredHints('Service', service, granted, kinds.addressPools.store),
-      ...warnOfLostAddresses('Service', { known: publishedIps, next }, granted),
+      ...warnOfLostAddresses('Service', { known: publishedIps, next: nextPublishedIps }, granted),
     ]);
     if (rejection !== undefined) throw rejection;
     return result;
@@ -232,6 +235,7 @@ export class ServiceReconciler {
         service.sourceRanges,
         signal,
       );
+      // `isClosed` means that the source ranges are invalid, so that all new clients are refused.
       if (enforced?.isClosed === true) problems.push(invalidRangesProblem);
       return undefined;
     });
@@ -312,6 +316,7 @@ export class ServiceReconciler {
     return { kind: 'refused', problems: [{ reason: 'PolicyNotFound', message }] };
   }
 
+  /** Translates a Service into its objects, unless an object that a user wrote already has the name. */
   async #desiredObjectsOf(service: ServiceRecord, signal: AbortSignal): Promise<DesiredServiceObjects> {
     const { name } = service;
     const wanted = ownedTypes.map((type) => ({ type, name }));
@@ -349,7 +354,8 @@ export class ServiceReconciler {
       await this.#write(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);
     }
     if (service.type === 'LoadBalancer' && returnsToMetalLB(service.object) && !this.#isUninstalling()) {
-      // A director that drains keeps the address, and refuses MetalLB's clients.
+      // The VirtualService is deleted without a drain. A director that drains would keep the address, and refuse
+      // MetalLB's clients.
       await this.#objects.skipDrain(service.object, signal);
       const nowMs = this.#options.clock.monotonicMs();
       const sinceMs = this.#handedBackMs.get(key) ?? nowMs;

@@ -68,6 +68,7 @@ export function serviceStatus(
         : ingressOf(service, status, {
             isToNodes: virtualService.spec.forwarding.deliverTo === 'Node',
             hasRangesOnNodes: hasRangesOnNodes && virtualService.spec.sourceRanges.length > 0,
+            // The present spec is in force if the controller has accepted this very generation.
             isInForce:
               accepted.status === 'True' &&
               accepted.observedGeneration === virtualService.metadata.generation,
@@ -92,8 +93,9 @@ export function serviceStatus(
 }
 
 /**
- * What stays in the status of a Service that we stop serving. MetalLB keeps an address that it finds there, and would
- * otherwise choose another. With `ipMode: VIP`, kube-proxy serves the address again, as MetalLB needs.
+ * Returns the addresses that stay in the status of a Service that we stop serving. They stay only if the Service came
+ * from MetalLB, which keeps an address that it finds there, and would otherwise choose another. With `ipMode: VIP`,
+ * kube-proxy serves the address again, as MetalLB needs.
  */
 export function ingressToHandBack({
   ingress,
@@ -104,8 +106,8 @@ export function ingressToHandBack({
 
 /**
  * Returns the addresses for a Service whose VirtualService has none. It keeps an address that it came with, because
- * clients know it. Addresses that we assigned (`hints.assigned`) are removed, unless the VirtualService is rejected
- * because the Service must not be renumbered (`addressNotKept`).
+ * clients know it. Addresses that we assigned (`hints.assignedAddresses`) are removed, unless the VirtualService is
+ * rejected because the Service must not be renumbered (`addressNotKept`).
  */
 function unservedIngress(
   { ingress, hints }: Pick<ServiceRecord, 'ingress' | 'hints'>,

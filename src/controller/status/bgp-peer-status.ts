@@ -60,6 +60,7 @@ export async function writeBgpPeerStatus(
   return { kind: 'done' };
 }
 
+/** Returns why the director of a node has no established session with a BGPPeer, or undefined if it has one. */
 function findFault(
   peer: string,
   node: NodeRecord,

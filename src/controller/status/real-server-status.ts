@@ -36,7 +36,7 @@ export interface RealServerStatusInput {
   readonly weights?: ReadonlyMap<string, EndpointWeight> | undefined;
   /** The weights that `plan` has changed from the configured one, by address. */
   readonly changedWeights?: RealServerSummary['changedWeights'] | undefined;
-  /** Why the API server does not store the endpoints for the directors. */
+  /** Set if the API server has rejected the write of a RealServerSlice, so that directors do not get the endpoints. */
   readonly writeRejection?: string | undefined;
   /** The rejections from `plan`, which considers all other objects too. */
   readonly rejections: readonly Rejection[];
@@ -77,7 +77,9 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     ...healthConditions(input, endpointGroups).map((healthy) =>
       desiredCondition('Healthy', healthy, generation),
     ),
-    ...warningConditions(input).map((warning) => desiredCondition('Misconfigured', warning, generation)),
+    ...misconfiguredConditions(input).map((warning) =>
+      desiredCondition('Misconfigured', warning, generation),
+    ),
     ...warningsCondition(listWarnings(input)).map((warning) =>
       desiredCondition('Warnings', { ...warning, isTrue: true }, generation),
     ),
@@ -163,7 +165,10 @@ function groupEndpoints({ realServer, resolution, rejections }: RealServerStatus
   };
 }
 
-/** The reason for a rejected slice write. Directors keep using the stored slices. */
+/**
+ * The reason of a condition if the API server has rejected the write of a RealServerSlice. Directors keep using the
+ * stored slices.
+ */
 export const endpointsNotStored = 'EndpointsNotStored';
 /** The reason for endpoints that exist but are not allowed. */
 export const endpointsRefused = 'EndpointsRefused';
@@ -227,7 +232,7 @@ function resolvedEndpointsCondition(
   return { isTrue: true, reason: 'Resolved', message: 'All endpoints are known.' };
 }
 
-function warningConditions({
+function misconfiguredConditions({
   resolution: { warnings = [] },
 }: RealServerStatusInput): readonly PartialCondition[] {
   const message = warnings.map((warning) => warning.message).join(' ');
@@ -246,7 +251,10 @@ function listWarnings({ rejections, reported = [] }: RealServerStatusInput): rea
   ];
 }
 
-/** The reasons of a RealServer that only repeat the state of its VirtualService. */
+/**
+ * The reasons in the status of a RealServer that only repeat the state of its VirtualService. `NoneUp` means that all
+ * servers of the VirtualService fail their checks.
+ */
 export const inheritedReasons: readonly Reason[] = [
   'VirtualServiceNotFound',
   'VirtualServiceNotAccepted',

@@ -38,9 +38,9 @@ export interface StatusReconcilerOptions {
   readonly decisions: Pick<Decisions, 'virtualServices' | 'addressPools'>;
   /** Whether lvs-operator is being uninstalled. */
   readonly isWithdrawn: () => boolean;
-  /** Why the API server does not store the record (VirtualAddress) of an address. */
+  /** Returns the API server's error if it has rejected the write of the record (VirtualAddress) of an address. */
   readonly recordRejection: (ip: IpAddress) => string | undefined;
-  /** Why the API server does not store endpoints of a VirtualService. */
+  /** Returns the API server's error if it has rejected the write of a RealServerSlice of a VirtualService. */
   readonly sliceRejection: (key: ObjectKey) => string | undefined;
   /** Whether a VirtualService has endpoints, or may still get some from RealServers that were not reconciled yet. */
   readonly expectsEndpoints: (key: ObjectKey) => boolean;
@@ -196,7 +196,7 @@ export class StatusReconciler {
     const { type, store } = this.#options.kinds[kind];
     const problem = store.malformed.get(key);
     const object = problem && this.#options.unreadable[kind].get(problem);
-    // Without the object, there is a newer version, and its event will follow.
+    // If the raw object is missing, there is a newer version, and its event will follow.
     if (problem === undefined || object === undefined) return;
     await this.#writeConditions(type, object, unreadableConditions(problem.message), signal);
   }

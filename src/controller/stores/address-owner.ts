@@ -20,11 +20,17 @@ export interface AddressOwner {
   readonly published: readonly IpAddress[];
   /** The addresses that the controller has recorded on it, in this cluster or before a backup. */
   readonly assigned: readonly IpAddress[];
-  /** The addresses in the annotation of another load balancer, if `named` is empty. */
+  /**
+   * The addresses in the annotation of another load balancer, if `named` is empty. `key` is the name of that
+   * annotation.
+   */
   readonly hinted: { readonly key: string; readonly ips: readonly IpAddress[] } | undefined;
   /** The pool in the annotation of another load balancer, if ours is absent. */
   readonly hintedPool: { readonly key: string; readonly value: string } | undefined;
-  /** The sharing key in our annotation, or else in that of another load balancer. */
+  /**
+   * The key with which owners ask to share a VIP, as with MetalLB's `allow-shared-ip`. It is from our annotation, or
+   * else from that of another load balancer.
+   */
   readonly sharingKey: string | undefined;
 }
 

@@ -183,6 +183,8 @@ export function watchControllerKinds(
       parse: parseApiServerSlice,
     }),
     balancingPolicies: watchKind({ ...baseOptions(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
+    // With `mayBeDenied`, a kind also counts as absent if RBAC denies reading it, as the role of an earlier release
+    // may.
     bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: parserOf('BGPPeer') }),
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({

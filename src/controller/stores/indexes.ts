@@ -73,7 +73,10 @@ export const realServerSliceIndexes: Readonly<
 
 export const servicePortsIndexes = {
   externalIp: ({ externalIps = [] }: ServicePortsRecord): readonly string[] => externalIps,
-  /** The addresses that nodes accept when a director delivers packets to them, because kube-proxy serves them there. */
+  /**
+   * The addresses that nodes accept when a director delivers packets to them, because kube-proxy serves them there.
+   * `localIps` are the load balancer addresses of a Service with `externalTrafficPolicy: Local`.
+   */
   onNodes: ({ externalIps = [], localIps = [] }: ServicePortsRecord): readonly string[] => [
     ...externalIps,
     ...localIps,
@@ -81,7 +84,9 @@ export const servicePortsIndexes = {
 };
 
 export const directorIndexes = {
-  /** The objects that a director rejects, or for which no server is up, as in `RealServer shop/web`. */
+  /**
+   * The objects that a director rejects, or for which no server is up. An index value reads like `RealServer shop/web`.
+   */
   trouble: (director: DirectorResource): readonly string[] => {
     const { refused, failingServices } = statusOfDirector(director);
     return [...refused, ...failingServices.filter(({ up }) => up === 0)].map(({ object }) => object);

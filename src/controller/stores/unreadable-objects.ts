@@ -51,13 +51,14 @@ export function substituteVirtualService(object: KubeObject): VirtualServiceReso
   const { addresses, ports } = readStatus(object);
   if (addresses.length === 0 || ports.length === 0) return undefined;
   const assigned = { addresses: addresses.map(({ ip }) => ({ ip })), ports };
-  let others = Object.entries(isRecord(object['spec']) ? object['spec'] : {});
+  let otherFields = Object.entries(isRecord(object['spec']) ? object['spec'] : {});
+  // Drops the fields with problems until the rest parses. If no field is to blame, it drops them all.
   for (;;) {
-    const spec = { ...Object.fromEntries(others), ...assigned };
+    const spec = { ...Object.fromEntries(otherFields), ...assigned };
     const parsed = parseResource({ ...object, spec }, { unknownFields: 'ignore' });
     if (parsed.ok) return parsed.resource.kind === 'VirtualService' ? parsed.resource : undefined;
-    if (others.length === 0) return undefined;
-    const readable = others.filter(([field]) => !parsed.problems.some(({ path }) => path[1] === field));
-    others = readable.length < others.length ? readable : [];
+    if (otherFields.length === 0) return undefined;
+    const readable = otherFields.filter(([field]) => !parsed.problems.some(({ path }) => path[1] === field));
+    otherFields = readable.length < otherFields.length ? readable : [];
   }
 }

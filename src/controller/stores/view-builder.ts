@@ -37,8 +37,8 @@ export interface ViewBuilderOptions {
 export type Urgency = 'soon' | 'later';
 
 /**
- * Supplies the input of the controller's decisions (`decide`). It follows the stores, notes what has changed, and finds
- * the objects of each VirtualService.
+ * Supplies the input of the controller's decisions (`decide`), which is called the view. It follows the stores, notes
+ * what has changed, and finds the objects of each VirtualService.
  */
 export class ViewBuilder {
   readonly #kinds: ControllerKinds;
@@ -254,6 +254,7 @@ interface WithGeneration {
   readonly metadata: { readonly generation?: number };
 }
 
+/** Lists the objects of which no version could be parsed. */
 function unreadableKeys<T>({ store }: WatchedKind<T>): readonly ObjectKey[] {
   return [...store.malformed.keys()].filter((key) => store.entry(key) === undefined);
 }

@@ -133,6 +133,7 @@ export class WeightLoop {
     ObjectKey,
     { readonly reasons: string; readonly atMs: number | undefined }
   >();
+  /** The weight pools that contain each server address. Undefined after a change, until the next counters need it. */
   #index: PoolsByAddress | undefined;
   #cancel: () => void = () => {};
   #isStopped = false;
@@ -213,6 +214,7 @@ export class WeightLoop {
     return { weights: pool.weightsOf(key), noteWritten: () => this.#noteWritten(pool, key) };
   }
 
+  /** Whether the endpoints of a RealServer get load-based weights. */
   isWeighed(realServerKey: ObjectKey): boolean {
     return this.#poolByRealServer.has(realServerKey);
   }

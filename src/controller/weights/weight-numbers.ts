@@ -6,7 +6,7 @@ import type { ServerState, WeightPool } from '#weight-pools';
 /**
  * The values of the metric's label `state`, for a weight pool (the servers of one VirtualService with load-based
  * weights). `following`: the weights follow the load. `held`: they stay because data is missing. `fading`: they return
- * to the start weights. `base`: they do not come from load.
+ * to the start weights, which are those that apply while no load is known. `base`: they do not come from load.
  */
 const poolStates = ['following', 'held', 'fading', 'base'] as const;
 type PoolState = (typeof poolStates)[number];

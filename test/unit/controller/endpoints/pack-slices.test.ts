@@ -5,7 +5,7 @@ import {
   packSlices,
   type Packable,
   type Packing,
-  type StoredMembers,
+  type StoredSliceMembers,
 } from '../../../../src/controller/endpoints/pack-slices.ts';
 
 const nameOf = (number: number): string => `s${number}`;
@@ -16,7 +16,7 @@ function endpoint(address: string | number, portsKey = ''): Packable {
   return { address: String(address), portsKey };
 }
 
-function slice(name: string, addresses: readonly (string | number)[], portsKey = ''): StoredMembers {
+function slice(name: string, addresses: readonly (string | number)[], portsKey = ''): StoredSliceMembers {
   return { name, portsKey, addresses: addresses.map(String) };
 }
 
@@ -24,11 +24,11 @@ function range(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, index) => from + index);
 }
 
-function pack(stored: readonly StoredMembers[], endpoints: readonly Packable[]): Packing<Packable> {
+function pack(stored: readonly StoredSliceMembers[], endpoints: readonly Packable[]): Packing<Packable> {
   return packSlices({ stored, endpoints, maxEndpoints: max, nameOf });
 }
 
-function toStored({ slices }: Packing<Packable>): StoredMembers[] {
+function toStored({ slices }: Packing<Packable>): StoredSliceMembers[] {
   return slices.map(({ name, portsKey, endpoints }) => ({
     name,
     portsKey,
@@ -37,21 +37,21 @@ function toStored({ slices }: Packing<Packable>): StoredMembers[] {
 }
 
 /** The writes of a packing in their order, each as what the store holds after it. */
-function statesOf(stored: readonly StoredMembers[], packing: Packing<Packable>): StoredMembers[][] {
+function statesOf(stored: readonly StoredSliceMembers[], packing: Packing<Packable>): StoredSliceMembers[][] {
   const before = new Map(stored.map((one) => [one.name, one]));
   const differing = toStored(packing).filter((after) => {
     const last = before.get(after.name);
     return last === undefined || JSON.stringify(sorted(last)) !== JSON.stringify(sorted(after));
   });
-  const gains = (after: StoredMembers): boolean => {
+  const gains = (after: StoredSliceMembers): boolean => {
     const last = before.get(after.name);
     if (last === undefined || last.portsKey !== after.portsKey) return true;
     return after.addresses.some((address) => !last.addresses.includes(address));
   };
-  const writes: ((state: Map<string, StoredMembers>) => void)[] = [
+  const writes: ((state: Map<string, StoredSliceMembers>) => void)[] = [
     ...differing.filter(gains).map(set),
     ...differing.filter((after) => !gains(after)).map(set),
-    ...packing.emptied.map((name) => (state: Map<string, StoredMembers>) => void state.delete(name)),
+    ...packing.emptied.map((name) => (state: Map<string, StoredSliceMembers>) => void state.delete(name)),
   ];
   const state = new Map(before);
   return writes.map((write) => {
@@ -60,25 +60,25 @@ function statesOf(stored: readonly StoredMembers[], packing: Packing<Packable>):
   });
 }
 
-function set(after: StoredMembers) {
-  return (state: Map<string, StoredMembers>): void => void state.set(after.name, after);
+function set(after: StoredSliceMembers) {
+  return (state: Map<string, StoredSliceMembers>): void => void state.set(after.name, after);
 }
 
-function sorted({ name, portsKey, addresses }: StoredMembers): unknown {
+function sorted({ name, portsKey, addresses }: StoredSliceMembers): unknown {
   return [name, portsKey, addresses.toSorted()];
 }
 
-function normal(state: readonly StoredMembers[]): unknown[] {
+function normal(state: readonly StoredSliceMembers[]): unknown[] {
   return state.map(sorted).toSorted((a, b) => (JSON.stringify(a) < JSON.stringify(b) ? -1 : 1));
 }
 
-const entryKeys = (state: readonly StoredMembers[]): Set<string> =>
+const entryKeys = (state: readonly StoredSliceMembers[]): Set<string> =>
   new Set(state.flatMap(({ portsKey, addresses }) => addresses.map((address) => `${address} ${portsKey}`)));
 
 describe('packing endpoints into slices', () => {
   const scenarios: readonly {
     readonly name: string;
-    readonly stored: readonly StoredMembers[];
+    readonly stored: readonly StoredSliceMembers[];
     readonly endpoints: readonly Packable[];
     readonly slices: Readonly<Record<string, readonly number[]>>;
     readonly emptied?: readonly string[];
@@ -194,7 +194,7 @@ const anySlices = fc
 const packedSlices = fc
   .array(endpoints, { maxLength: 6 })
   .map((history) =>
-    history.reduce<readonly StoredMembers[]>((stored, wanted) => toStored(pack(stored, wanted)), []),
+    history.reduce<readonly StoredSliceMembers[]>((stored, wanted) => toStored(pack(stored, wanted)), []),
   );
 
 describe('laws of packing', () => {

@@ -15,7 +15,7 @@ function askWith(
   const switches = new SwitchServices({ services: { store }, namespace: 'lvs', quotas });
   for (const [key, length] of Object.entries(counts))
     services.set(`lvs/${switches.refOf(key).name}`, { gateway: key, ports: Array.from({ length }) });
-  const [problem] = switches.problemsOfPorts(gateway, count);
+  const [problem] = switches.checkPortQuotas(gateway, count);
   return problem === undefined ? 'fits' : `${problem.reason}: ${problem.message}`;
 }
 
