@@ -26,6 +26,7 @@ export async function readBackendPods(
   const listings = await Promise.all(
     [...namespaces].map((namespace) => watches.read(endpointSliceType, parseEndpointSlice, { namespace })),
   );
+  // `isKnown` is false if the list request has not succeeded.
   const readNamespaces = new Set(listings.filter(({ isKnown }) => isKnown).map(({ namespace }) => namespace));
   const slices = Map.groupBy(
     listings.flatMap(({ items }) => items),

@@ -14,7 +14,7 @@ import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
 import { discoverKinds, isForbidden, readCluster, type ControllerLocation } from './read-cluster.ts';
 import { readVirtualService } from './records.ts';
 import { errorOfListing, gapsOf, Watches } from './watches.ts';
-import { gapsOfUnverifiedLeases, findControllerNamespace } from './controller-namespace.ts';
+import { warnOfUnverifiedLeases, findControllerNamespace } from './controller-namespace.ts';
 
 export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerLocation {
   /** The name of the kubeconfig's context. */
@@ -79,7 +79,9 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
     const gaps = [
       ...(usesFallbackNamespace ? gapsOf(virtualServiceListing, 'other namespaces') : []),
       ...overview.gaps,
-      ...(controllerLookup?.isForbidden === true ? gapsOfUnverifiedLeases(objects.leases.items) : []),
+      // Without the right to look up the controller's namespace, its Lease cannot be told from one that a tenant has
+      // created.
+      ...(controllerLookup?.isForbidden === true ? warnOfUnverifiedLeases(objects.leases.items) : []),
     ];
     const detailed = await live.details.addTo(
       await live.figures.addTo({ ...overview, gaps }, query),

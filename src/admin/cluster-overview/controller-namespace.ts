@@ -34,7 +34,7 @@ export async function findControllerNamespace(
  * is for a user who may not read the ClusterRoleBinding, and so cannot tell the controller's Lease from one that a
  * tenant has created under the same name.
  */
-export function gapsOfUnverifiedLeases(leases: readonly LeaseRecord[]): readonly MissingData[] {
+export function warnOfUnverifiedLeases(leases: readonly LeaseRecord[]): readonly MissingData[] {
   const [lease] = leases;
   if (lease === undefined || leases.some(({ namespace }) => namespace === usualNamespace)) return [];
   return [

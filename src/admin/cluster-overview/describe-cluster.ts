@@ -308,8 +308,8 @@ function problemsOfMalformed({ type: { kind }, malformed }: Listing<unknown>): r
 }
 
 /**
- * Returns the problems of all RealServers, routes and ListenerSets. The caller keeps those of objects that belong to no
- * service of the overview.
+ * Returns the problems of all RealServers, routes and ListenerSets, which are the objects that attach to a service. The
+ * caller keeps those of objects that belong to no service of the overview.
  */
 function problemsOfAttachments(
   { realServers, gatewayApi }: ClusterObjects,

@@ -20,7 +20,8 @@ type StateAndProblems = NonNullable<RouteRecord['derived']>;
 
 /**
  * The reasons of problems that follow from the spec of an Ingress. They are computed here, so events with these reasons
- * are ignored. The events do count if the problem may also depend on SNAT, or on the main Ingress of a canary.
+ * are ignored. The events do count if the problem may also depend on SNAT, or on the Ingress whose traffic a canary
+ * Ingress shares. `IngressClosed` and `PathClosed` mean that all requests of the Ingress, or of one path, fail.
  */
 const specReasons: ReadonlySet<string> = new Set(['IngressClosed', 'PathClosed', 'AnnotationIgnored']);
 
@@ -43,7 +44,10 @@ const remedies: Readonly<Record<string, string>> = {
     "Ask the Gateway's administrator for a listener that admits this namespace and host.",
 };
 
-/** Returns each Ingress in the shape of a route. Only those of our classes have a parent. */
+/**
+ * Returns each Ingress in the shape of a route. Only those of our IngressClasses have a parent Gateway. The state and
+ * the problems are in `derived`.
+ */
 export function routesOfIngresses(
   ingresses: readonly Ingress[],
   { classes, events, nowMs }: IngressContext,

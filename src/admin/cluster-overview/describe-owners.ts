@@ -151,8 +151,8 @@ export function describeGateway(
   const routeOverviews = describedRoutes.map(({ route }) => route);
   const problems = problemsOfGateway(object, gateway, {
     listeners: ownListeners,
-    ofRoutes: [...sets, ...describedRoutes].flatMap((part) => part.problems),
-    generated: generated?.problems ?? [],
+    routeProblems: [...sets, ...describedRoutes].flatMap((part) => part.problems),
+    generatedObjectProblems: generated?.problems ?? [],
   });
   // A failed route makes the Gateway only Degraded, not NotReady, as long as it has other routes. Those may be in
   // namespaces that were not read.

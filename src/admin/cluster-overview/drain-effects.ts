@@ -89,8 +89,8 @@ export function virtualServiceOf(
 }
 
 /**
- * Lists the servers of a RealServer that still serve after the drain. Statuses may not yet show this drain or the one
- * before it, so specs and the pods' drain annotations count too.
+ * Lists the servers of a RealServer that still serve after the drain. Statuses may not yet show this drain or an
+ * earlier one, so specs and the pods' drain annotations count too.
  */
 function listRemainingServers(
   realServer: RealServerRecord,

@@ -83,8 +83,8 @@ export class DrainWatch {
   }
 
   /**
-   * Returns the services that the drain leaves without a server, and the ways in which a drained pod still gets
-   * clients. Objects that the user may not read are left out.
+   * Returns the services that the drain leaves without a server (`unserved`), and the ways in which a drained pod still
+   * gets clients (`bypasses`). Objects that the user may not read are left out.
    */
   async readEffects(): Promise<Record<'unserved' | 'bypasses', readonly string[]>> {
     const { snapshot, l7Backends } = await this.#read();
@@ -128,6 +128,8 @@ export class DrainWatch {
     this.#beganMs ??= nowMs;
     const connections = describeConnections(this.#ips, snapshot);
     if (connections !== undefined) return waiting(connections);
+    // The counts prove nothing if a size limit has cut a list in a status: the drains of a director, or the endpoints
+    // of a RealServer (`isTruncated`).
     const areConnectionsCounted =
       areDirectorsKnown &&
       snapshot.directors.every(({ status }) => (status.counts?.drains ?? 0) <= status.drains.length) &&

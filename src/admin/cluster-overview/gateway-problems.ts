@@ -9,9 +9,9 @@ import { conditionOf, notReconciled, problemOf } from './findings.ts';
 export interface GatewayParts {
   readonly listeners: readonly ListenerOverview[];
   /** The problems of its routes, Ingresses and ListenerSets. */
-  readonly ofRoutes: readonly ReportedProblem[];
+  readonly routeProblems: readonly ReportedProblem[];
   /** The problems of its VirtualService and RealServers. */
-  readonly generated: readonly ReportedProblem[];
+  readonly generatedObjectProblems: readonly ReportedProblem[];
 }
 
 /** The reasons with which a VirtualService or RealServer only says that there are no pods. */
@@ -50,7 +50,7 @@ export function problemsOfGateway(
   // If a listener already reports that the L7 switch is not enabled (UnsupportedProtocol), the L7 routes need not
   // repeat it.
   const lacksSwitch = hasFailedSwitchListener(parts.listeners, ['UnsupportedProtocol']);
-  const ofRoutes = parts.ofRoutes.filter(
+  const ofRoutes = parts.routeProblems.filter(
     ({ object: route, reason }) =>
       !lacksSwitch ||
       reason !== 'UnsupportedProtocol' ||
@@ -83,11 +83,11 @@ function ownProblems(
   const programmed = conditionOf(status.conditions, 'Programmed');
   if (programmed === undefined || (programmed.observedGeneration ?? 0) < generation)
     return [notReconciled(object)];
-  const inherited = parts.generated
+  const inherited = parts.generatedObjectProblems
     .filter(
       (problem) =>
         !isReportedElsewhere(problem, parts) &&
-        !isDueToMissingCertificate(problem, parts.generated, parts.listeners),
+        !isDueToMissingCertificate(problem, parts.generatedObjectProblems, parts.listeners),
     )
     .map((problem) => ({ ...problem, ...reword(problem), object }));
   const rejection = conditionOf(status.conditions, 'Accepted', 'False');
@@ -107,7 +107,7 @@ function ownProblems(
  */
 function isReportedElsewhere(
   { object, reason, severity }: ReportedProblem,
-  { listeners, ofRoutes }: GatewayParts,
+  { listeners, routeProblems }: GatewayParts,
 ): boolean {
   const isAboutSwitchPods = object !== undefined && isSwitchServer(object);
   const isSwitchUnavailable = hasFailedSwitchListener(listeners, [
@@ -123,8 +123,8 @@ function isReportedElsewhere(
   if (isAboutSwitchPods) return false;
   // The route reports a backend without pods, because only it knows whether clients need that backend.
   if (noPodReasons.has(reason))
-    return severity === 'warning' || ofRoutes.some((problem) => problem.severity === 'error');
-  return ofRoutes.some((problem) => problem.reason === reason);
+    return severity === 'warning' || routeProblems.some((problem) => problem.severity === 'error');
+  return routeProblems.some((problem) => problem.reason === reason);
 }
 
 /**

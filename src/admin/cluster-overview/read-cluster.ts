@@ -90,6 +90,7 @@ export async function readCluster(
 export async function readEvents(watches: Watches, namespace: string | undefined, tryAllNamespaces: boolean) {
   const fieldSelector = `reportingComponent=${apiGroup}/controller`;
   const all = tryAllNamespaces ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
+  // `isKnown` is false if no list request has succeeded, as when the user lacks the permission.
   return all?.isKnown === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
 }
 

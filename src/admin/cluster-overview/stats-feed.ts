@@ -134,6 +134,7 @@ export class StatsFeed<Stats> {
     }
   }
 
+  /** Builds the command line. The flags for a stream go right after the subcommand, which is the first argument. */
   #command(): readonly string[] {
     const { source, intervalMs } = this.#options;
     const stream =

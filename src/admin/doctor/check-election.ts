@@ -9,6 +9,7 @@ export function checkElection({
 }: Pick<CheckContext, 'stateDirectory'>): readonly CheckOutcome[] {
   const { value: status, problem } = readRunningStatus(stateDirectory);
   if (problem !== undefined) return [skipped(`The state of the election is unknown: ${problem}`)];
+  // The condition `Owner` reports the outcome of the election for this director.
   const owner = status?.conditions.find(({ type }) => type === 'Owner');
   if (owner === undefined) return [];
   if (!isFaultCondition(owner)) return [ok(owner.message)];

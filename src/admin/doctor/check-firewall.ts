@@ -14,9 +14,9 @@ const maxWarnings = 20;
  */
 export function checkFirewall(
   { configuration, resources, stateDirectory }: CheckContext,
-  { inputFirewalls: firewalls, otherFirewalls: other, claims }: ReturnType<typeof inspectIptables>,
+  { inputFirewalls: firewalls, otherFirewalls, claims }: ReturnType<typeof inspectIptables>,
 ): readonly CheckOutcome[] {
-  if (![firewalls, other?.firewalls ?? {}].flatMap(Object.values).some(Boolean)) return [];
+  if (![firewalls, otherFirewalls?.firewalls ?? {}].flatMap(Object.values).some(Boolean)) return [];
   const planned =
     resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
   const servicePlans = [...(planned?.acceptedServices.plans.values() ?? [])];
@@ -24,7 +24,7 @@ export function checkFirewall(
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
   const firewallAnalysis = inspectFirewalls(firewalls, {
     ...interfaces,
-    other,
+    other: otherFirewalls,
     // Whether the director opens the ports of its services in the firewall.
     passesCatchAlls: configuration.firewall === 'Manage',
   });

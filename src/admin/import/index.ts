@@ -9,5 +9,5 @@
 export { formatImport, formatNotes } from './format-import.ts';
 export type { ImportInput, ImportResult, Importer, SourceFiles } from './importer.ts';
 export { importers } from './importers.ts';
-export { changedNote, changesBehaviour, type Note } from './notes.ts';
+export { behaviourChangeNote, changesBehaviour, type Note } from './notes.ts';
 export { withoutUndefined } from './valid-objects.ts';

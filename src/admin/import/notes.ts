@@ -22,8 +22,16 @@ export interface Note {
   readonly message: string;
 }
 
-export const droppedNote = (at: SourceLocation, message: string): Note => ({ at, kind: 'dropped', message });
-export const changedNote = (at: SourceLocation, message: string): Note => ({ at, kind: 'changed', message });
+export const notImportedNote = (at: SourceLocation, message: string): Note => ({
+  at,
+  kind: 'dropped',
+  message,
+});
+export const behaviourChangeNote = (at: SourceLocation, message: string): Note => ({
+  at,
+  kind: 'changed',
+  message,
+});
 export const infoNote = (at: SourceLocation, message: string): Note => ({ at, kind: 'remark', message });
 
 export function changesBehaviour({ kind }: Note): boolean {

@@ -1,6 +1,6 @@
 import { parseDirectorConfiguration, parseResource } from '#api';
 import type { ImportResult, ImportedObject, Manifest } from './importer.ts';
-import { droppedNote } from './notes.ts';
+import { notImportedNote } from './notes.ts';
 
 /** Replaces each object that our parser rejects with a note. Every importer passes its result through this. */
 export function keepValidObjects(result: ImportResult): ImportResult {
@@ -22,7 +22,7 @@ export function leaveOutObjects(
     if (why === undefined) return true;
     notes.push(
       ...object.notes,
-      droppedNote(object.at, `${formatManifestName(object.manifest)} is left out: ${why}`),
+      notImportedNote(object.at, `${formatManifestName(object.manifest)} is left out: ${why}`),
     );
     return false;
   });
@@ -34,6 +34,7 @@ export function formatManifestName({ kind, metadata }: Pick<Manifest, 'kind' | '
   return metadata === undefined ? kind : `${kind} ${metadata.name}`;
 }
 
+/** Returns a copy without the fields that are undefined, as they would be missing from a file. */
 export function withoutUndefined(value: object): unknown {
   return JSON.parse(JSON.stringify(value));
 }

@@ -68,6 +68,7 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
   return {
     ...rest,
     layout,
+    // A search for an IP address may mean a client, whose connections the page can then look up.
     client: tryParseIpAddress(words.join(' ')),
     source: overview.source,
     readAtMs: Date.parse(overview.readAt),
@@ -144,6 +145,7 @@ function viewService(
   selection: { readonly page: number } | { readonly words: readonly string[] },
 ): ServiceView {
   const isDetail = 'page' in selection;
+  // The detail page also shows the servers that have left, as long as the history has figures of them.
   const goneServerKeys = isDetail
     ? history.listNames(id).filter((key) => key !== totalKey && !servers.has(key))
     : [];

@@ -7,7 +7,7 @@ import { dirname, resolve } from 'node:path';
 import { defaultDirectorConfiguration, parseDirectorConfiguration, type DirectorConfiguration } from '#api';
 import { isLvsError } from '#base';
 import { findVipHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '#doctor';
-import { changedNote, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
+import { behaviourChangeNote, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
 import { systemTimers } from '#kube';
 import { groupResources, readManifestPaths } from '#manifests';
 import { findUntrustedWriteAccess, readText } from '#runtime';
@@ -53,7 +53,7 @@ export async function tryImport(
     const [kind, name] = object.split(/ (?:.*\/)?/);
     const { at } =
       objects.find(({ manifest }) => manifest.kind === kind && manifest.metadata?.name === name) ?? first;
-    return changedNote(at, `On this host: ${message}`);
+    return behaviourChangeNote(at, `On this host: ${message}`);
   });
   // A director runs scripts only from a configuration that no untrusted user can change.
   const writeAccessProblem =
@@ -63,7 +63,10 @@ export async function tryImport(
   if (writeAccessProblem === undefined) return notes;
   return [
     ...notes,
-    changedNote(first.at, `A director refuses a configuration with scripts, because ${writeAccessProblem}.`),
+    behaviourChangeNote(
+      first.at,
+      `A director refuses a configuration with scripts, because ${writeAccessProblem}.`,
+    ),
   ];
 }
 

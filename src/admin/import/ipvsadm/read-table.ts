@@ -2,7 +2,7 @@ import { schedulerTraits } from '#api';
 import { append, greatestCommonDivisor, ipFamily, type IpAddress, type IpFamily } from '#base';
 import type { ImportInput } from '../importer.ts';
 import {
-  droppedNote,
+  notImportedNote,
   changesBehaviour,
   quote,
   infoNote,
@@ -91,7 +91,7 @@ class RuleReader {
     if (command === 'clear') this.services.clear();
     else if (command === 'set') this.director = readTimeouts(rule.get('set') ?? '', at);
     else if (command === 'start-daemon' || command === 'stop-daemon')
-      this.notes.push(droppedNote(at, 'The sync daemon. Directors with failover run it themselves.'));
+      this.notes.push(notImportedNote(at, 'The sync daemon. Directors with failover run it themselves.'));
     else this.#change(command, rule, at);
   }
 
@@ -190,7 +190,10 @@ function readService(
   );
   if (engine !== undefined)
     notes.push(
-      droppedNote(at, `The persistence engine ${quote(engine)}. Persistence goes by the client's address.`),
+      notImportedNote(
+        at,
+        `The persistence engine ${quote(engine)}. Persistence goes by the client's address.`,
+      ),
     );
   const persistence =
     seconds === undefined

@@ -1,7 +1,7 @@
 import type { HealthCheckSpec } from '#api';
 import type { IpAddress } from '#base';
 import type { DeepPartial } from '../importer.ts';
-import { changedNote, infoNote } from '../notes.ts';
+import { behaviourChangeNote, infoNote } from '../notes.ts';
 import { encodePath } from '../table/source-words.ts';
 import type { TableCheck } from '../table/table.ts';
 import type { ScriptReader } from './scripts.ts';
@@ -79,7 +79,8 @@ const adviceForUnsupported: Readonly<Record<string, string>> = {
 };
 
 /**
- * Converts the checkers of a real_server into one health check, and notes the others as dropped.
+ * Converts the checkers of a real_server into one health check. `skip` leaves each other checker out, with a note for
+ * the user.
  * @param server.port the port in the real_server line. Checkers use it even with DR and TUN, which ignore it.
  */
 export function readCheck(
@@ -139,6 +140,7 @@ function readChecker(
   if (typeof probe !== 'object') return probe;
   const port = readConnectionValue('connect_port', leadingInteger(1, 65535)) ?? server.port;
   const interval = settings.delayLoop ?? 60;
+  // These are keepalived's defaults, which depend on the kind of checker.
   const retries = settings.retry ?? (probe.script === undefined ? (probe.dns === undefined ? 1 : 3) : 0);
   const defaultDelay = probe.dns === undefined ? (checker.keyword.endsWith('_GET') ? 3 : 1) : interval;
   const retryDelay = settings.retryDelay ?? defaultDelay;
@@ -213,7 +215,7 @@ function readBody(url: Statement, checker: Statement): Request['body'] {
   for (const line of checker.readAll('http_protocol').filter(({ words }) => words[0] === '1.1'))
     line.skip(
       'If the server sends chunks, the digest includes their sizes. Compare it with md5sum of the body.',
-      changedNote,
+      behaviourChangeNote,
     );
   return { md5 };
 }
@@ -257,7 +259,7 @@ function readDns(checker: Statement): Check {
   const type = checker.value('type', ([word = ''], line) => {
     if (!/^(?:RRSIG|DNSKEY)$/i.test(word))
       return recordTypes.find((recordType) => recordType === word.toUpperCase());
-    return line.skip(`The dns check asks for SOA instead of ${word}.`, changedNote);
+    return line.skip(`The dns check asks for SOA instead of ${word}.`, behaviourChangeNote);
   });
   return { dns: { name: checker.value('name', text) ?? '.', type: type ?? 'SOA' } };
 }
@@ -277,7 +279,7 @@ function readUdp(checker: Statement): Check {
     if (longest === '')
       return line.skip('require_reply without fixed bytes. A silent server passes until you set udp.expect.');
     if (parts !== undefined && parts.length > 1)
-      line.notes.push(changedNote(line.at, 'udp.expect has only the longest part without an x.'));
+      line.notes.push(behaviourChangeNote(line.at, 'udp.expect has only the longest part without an x.'));
     return longest;
   });
   return {

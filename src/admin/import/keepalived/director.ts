@@ -1,7 +1,7 @@
 import type { DirectorConfiguration } from '#api';
 import { LvsError, compareIpAddresses, tryParseIpAddress, type IpAddress } from '#base';
 import type { ImportInput, DeepPartial } from '../importer.ts';
-import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, infoNote, type Note } from '../notes.ts';
 import type { LvsTable, TableService } from '../table/table.ts';
 import { readSingleHostInstances } from './single-host.ts';
 import { integer, seconds, type Statement } from './statement.ts';
@@ -18,8 +18,11 @@ const noFailoverMessage =
 
 /**
  * Reads the settings of the host: IPVS timeouts, and the VRRP instances as failover. The result divides the addresses
- * of the VRRP instances into those that virtual servers use, and `floatingAddresses`, which none uses. It also has the
- * host's address if the host is the only director.
+ * of the VRRP instances into those that virtual servers use (`directorVips`), and `floatingAddresses`, which none uses.
+ * It also has the host's address if the host is the only director.
+ *
+ * Notes tell the user how the result differs from keepalived: `behaviourChangeNote` reports changed behaviour,
+ * `notImportedNote` something that is not imported, and `infoNote` only informs.
  * @param flagDirectors the addresses of `--directors`
  */
 export function readDirector(
@@ -76,7 +79,7 @@ export function readDirector(
     const message =
       'The file does not name all directors. Set failover.directors, or import with --directors. If this host has ' +
       'no partner, give --directors only its own address.';
-    notes.push(droppedNote(first.at, message));
+    notes.push(notImportedNote(first.at, message));
   }
   const failover = {
     directors,
@@ -112,7 +115,7 @@ function readTimeouts(lines: readonly Statement[]): Settings['timeouts'] {
       const value = integer(0)(line.words.slice(index + 1), line);
       if (field === undefined || value === undefined) line.ignore('A part of lvs_timeouts is not valid');
       else if (value > maxSeconds)
-        line.notes.push(changedNote(line.at, `timeouts.${field} is ${maxSeconds}, its maximum.`));
+        line.notes.push(behaviourChangeNote(line.at, `timeouts.${field} is ${maxSeconds}, its maximum.`));
       if (field !== undefined && value) timeouts[field] = Math.min(value, maxSeconds);
     }
   }
@@ -160,6 +163,6 @@ function readAdvertMs(instances: readonly Statement[]): number {
   const ms = Math.min(Math.max(Math.round(shortest * 100) * 10, 10), 40_950);
   const [first] = instances;
   if (first !== undefined && Math.abs(ms - shortest * 1000) >= 10)
-    first.notes.push(changedNote(first.at, `advertMilliseconds is ${ms}, its maximum.`));
+    first.notes.push(behaviourChangeNote(first.at, `advertMilliseconds is ${ms}, its maximum.`));
   return ms;
 }

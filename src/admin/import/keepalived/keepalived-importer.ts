@@ -29,6 +29,7 @@ export const keepalivedImporter: Importer = {
   convert: (input) => convertTable(readKeepalivedTable(input), input),
 };
 
+/** Parses keepalived.conf into the IPVS services and host settings that it describes, with notes for the user. */
 function readKeepalivedTable(input: ImportInput): LvsTable {
   const preprocessor = new Preprocessor(input.files, input.flags['config-id'] ?? readHostName(input));
   const root = parseStatements(preprocessor.run(input.file), input.file.name);

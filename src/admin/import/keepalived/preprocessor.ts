@@ -2,8 +2,8 @@
 import { dirname, isAbsolute, join, resolve } from 'node:path';
 import type { SourceFile, SourceFiles } from '../importer.ts';
 import {
-  changedNote,
-  droppedNote,
+  behaviourChangeNote,
+  notImportedNote,
   quote,
   infoNote,
   sourceError,
@@ -61,7 +61,7 @@ export class Preprocessor {
       this.notes.push(
         this.#testedHostIds.has(this.#configId)
           ? infoNote(at, `Lines that begin with @ are read for the host ${id}.`)
-          : droppedNote(
+          : notImportedNote(
               at,
               `The lines for ${testedIds}, because this host is ${id}. Choose one with --config-id.`,
             ),
@@ -96,7 +96,7 @@ export class Preprocessor {
     if (/[^\S \t\v\f]/.test(words) && !endsWithLeadingInteger.test(words)) {
       const message =
         'keepalived misreads this line, which has a space that is not ASCII. It may serve less than the manifests do.';
-      this.notes.push(changedNote(at, message));
+      this.notes.push(behaviourChangeNote(at, message));
     }
     const readAgain = (rest: string): void => this.#readLine({ at, text: rest }, following, depth + 1);
 
@@ -124,6 +124,9 @@ export class Preprocessor {
     } else this.#expand({ at, text }, readAgain, depth);
   }
 
+  /**
+   * Substitutes the parameters of a line, and follows it if it is an `include`. Any other line goes into the result.
+   */
   #expand({ at, text }: Line, readAgain: (text: string) => void, depth: number): void {
     const substituted = this.#substitute({ at, text });
     if (substituted !== text) return readAgain(substituted);
@@ -134,6 +137,7 @@ export class Preprocessor {
       return this.#readLines(lines.values(), depth + 1);
     }
     const [, variant, pattern] = /^include([rmwba]?)\s+"?([^"]+)"?$/.exec(text) ?? [];
+    // With `includem`, `includew` and `includea`, a pattern that matches no file is an error.
     if (pattern !== undefined) return this.#include(pattern, /[mwa]/.test(variant ?? ''), at, depth);
     this.#lines.push({ at, text: text.replaceAll('${_HASH}', '#').replaceAll('${_BANG}', '!') });
   }
@@ -164,10 +168,10 @@ export class Preprocessor {
       if (name === '_INSTANCE') return this.#configId;
       if (name === '_ENV')
         this.notes.push(
-          droppedNote(at, "${_ENV} stays as it is, because keepalived's environment is not known."),
+          notImportedNote(at, "${_ENV} stays as it is, because keepalived's environment is not known."),
         );
       if (name !== '_RANDOM') return whole;
-      this.notes.push(changedNote(at, '${_RANDOM} is replaced by its lowest value.'));
+      this.notes.push(behaviourChangeNote(at, '${_RANDOM} is replaced by its lowest value.'));
       return /\d+/.exec(String(words))?.[0] ?? '0';
     });
   }
@@ -181,7 +185,7 @@ export class Preprocessor {
     const paths = /[*?[{]/.test(pattern) ? this.#files.glob(pattern, folder || '.') : [pattern];
     if (paths.length === 0 && mustMatch) throw sourceError(at, `no file matches ${quote(pattern)}`);
     if (paths.length === 0)
-      this.notes.push(droppedNote(at, `include ${quote(pattern)} matches no file on this host.`));
+      this.notes.push(notImportedNote(at, `include ${quote(pattern)} matches no file on this host.`));
     for (const name of paths.map((path) => join(folder, path))) {
       if (++this.#counts.files > maxFiles) throw sourceError(at, `more than ${maxFiles} files are included`);
       if (this.#openFiles.includes(resolve(name)))

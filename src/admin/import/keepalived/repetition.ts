@@ -1,6 +1,9 @@
 import { sourceError, type SourceLocation } from '../notes.ts';
 
-/** The values of the parameters for one reading of the line. */
+/**
+ * keepalived reads a line that begins with `~SEQ` or `~LST` several times, like a loop. A round has the values of the
+ * loop's parameters for one such reading.
+ */
 type Round = readonly (readonly [name: string, value: string])[];
 
 interface Repetition {

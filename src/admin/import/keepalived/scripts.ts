@@ -1,7 +1,7 @@
 import type { HealthCheckSpec, HookEvent, HookSpec } from '#api';
 import { tryParseIpAddress, type IpAddress } from '#base';
 import type { ImportInput, DeepPartial } from '../importer.ts';
-import { changedNote, quote, infoNote } from '../notes.ts';
+import { behaviourChangeNote, quote, infoNote } from '../notes.ts';
 import { replaceServerAddress, ScriptList, type ScriptDeclaration } from '../table/script-list.ts';
 import type { TableService } from '../table/table.ts';
 import { splitValues, splitWords } from './shell-words.ts';
@@ -53,7 +53,10 @@ export class ScriptReader {
     this.#defaultAccount = userLines.at(-1)?.words ?? [defaultUser];
   }
 
-  /** @returns the check, why there is none, or undefined if keepalived has none either */
+  /**
+   * Converts a MISC_CHECK into a script check.
+   * @returns the check, why there is none, or undefined if keepalived has none either
+   */
   readCheck(checker: Statement, server: IpAddress): DeepPartial<HealthCheckSpec> | string | undefined {
     const [line] = checker.readAll('misc_path');
     if (line === undefined) return checker.ignore('This MISC_CHECK has no misc_path');
@@ -173,7 +176,7 @@ export class ScriptReader {
       words,
       line.keyword === 'script' ? 'tracked' : 'other',
     );
-    if (rewriteAdvice !== undefined) line.notes.push(changedNote(line.at, rewriteAdvice));
+    if (rewriteAdvice !== undefined) line.notes.push(behaviourChangeNote(line.at, rewriteAdvice));
     return this.list.declare({ at: line.at, command: edit(words), user, group }, name);
   }
 }

@@ -3,7 +3,7 @@
  * failover.
  */
 import { ipFamily, isInCidr, maskAddress, type IpAddress } from '#base';
-import { changedNote, quote, infoNote } from '../notes.ts';
+import { behaviourChangeNote, quote, infoNote } from '../notes.ts';
 import type { TableService } from '../table/table.ts';
 import type { Statement } from './statement.ts';
 import { linkLocal, readInstance, type ImportedInstances } from './vrrp-instances.ts';
@@ -41,7 +41,7 @@ export function readSingleHostInstances(
       'Otherwise the director puts the address on the interface of the default route.';
     // The file does not say which subnets the host has, except that of its own address.
     if (!isInCidr(host, { address: maskAddress(ip, prefixLength), prefixLength }))
-      line.notes.push(changedNote(line.at, message));
+      line.notes.push(behaviourChangeNote(line.at, message));
     return ip;
   });
   const served = new Set(services.flatMap((service) => service.addresses));

@@ -1,7 +1,7 @@
 import { tryParseIpAddress, type IpAddress } from '#base';
 import {
-  changedNote,
-  droppedNote,
+  behaviourChangeNote,
+  notImportedNote,
   quote,
   infoNote,
   sourceError,
@@ -76,7 +76,10 @@ export class Statement {
   }
 
   /** Leaves the statement out, with all of its block, and records a note about that. */
-  skip(message: string, makeNote: (at: SourceLocation, message: string) => Note = droppedNote): undefined {
+  skip(
+    message: string,
+    makeNote: (at: SourceLocation, message: string) => Note = notImportedNote,
+  ): undefined {
     if (this.state !== 'skipped') this.notes.push(makeNote(this.at, message));
     this.state = 'skipped';
     return undefined;
@@ -130,9 +133,12 @@ export function leadingInteger(min: number, max?: number): ValueReader<number> {
 export const seconds: ValueReader<number> = ([word = ''], { at, keyword, notes }) => {
   const [, number, unit] = /^(\d*\.?\d+)(s|;|)$/.exec(word) ?? [];
   if (!(Number(number) > 0)) return undefined;
-  // With a suffix, as in `5s` or `5;`, keepalived logs an error, but then uses the digits at the wrong scale.
+  // With a suffix, as in `5s` or `5;`, keepalived logs an error, but then uses the digits at the wrong scale. A note of
+  // the kind `changed` tells the user that the manifests behave differently here.
   if (unit !== '')
-    notes.push(changedNote(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`));
+    notes.push(
+      behaviourChangeNote(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`),
+    );
   return Number(number);
 };
 

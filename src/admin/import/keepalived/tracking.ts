@@ -1,7 +1,7 @@
 import type { TrackedScriptSpec } from '#api';
 import type { IpAddress } from '#base';
 import type { DeepPartial } from '../importer.ts';
-import { changedNote, infoNote } from '../notes.ts';
+import { behaviourChangeNote, infoNote } from '../notes.ts';
 import type { ScriptDeclaration, ScriptList } from '../table/script-list.ts';
 import { leadingInteger, seconds, text, type ValueReader, type Statement } from './statement.ts';
 import { readPriority } from './vrrp-instances.ts';
@@ -26,7 +26,7 @@ const threshold: ValueReader<number> = (words, line) => {
   const count = leadingInteger(1)(words, line);
   if (count === undefined || count <= maxThreshold) return count;
   line.notes.push(
-    changedNote(line.at, `${line.keyword} is ${maxThreshold} instead of ${count}, its maximum.`),
+    behaviourChangeNote(line.at, `${line.keyword} is ${maxThreshold} instead of ${count}, its maximum.`),
   );
   return maxThreshold;
 };

@@ -1,4 +1,4 @@
-import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, infoNote, type Note } from '../notes.ts';
 import type { Statement } from './statement.ts';
 
 /** What to tell the user about keywords that the importer does not read. */
@@ -7,7 +7,7 @@ interface KeywordAdvice {
   /** Whether it applies, where that depends on a value or on the rest of the file. */
   readonly applies?: (line: Statement) => boolean;
   /** Creates the note, and so decides its kind: dropped, changed or only information. */
-  readonly note: typeof droppedNote;
+  readonly note: typeof notImportedNote;
   readonly text: string;
   /** Whether each statement gets its own note, because each needs its own replacement. */
   readonly isPerStatement?: true;
@@ -38,55 +38,55 @@ export const keywordAdvice: readonly KeywordAdvice[] = [
   {
     keywords: anyKeywordOf('vrrp_(?:startup_delay|delay_after_boot)'),
     applies: (line) => Number(line.words[0]) > 0,
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'A director joins the election as it starts. To wait, add ExecStartPre=/bin/sleep SECONDS to its unit.',
   },
   {
     keywords: anyKeywordOf('(?:vrrp_)?down_timer_adverts'),
     applies: (line) => line.words[0] !== '3',
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'A backup takes over after three missed adverts. Scale failover.advertMilliseconds instead.',
   },
   {
     keywords: anyKeywordOf('interface_up_down_delays'),
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'A director acts at once when a link fails or returns. failover.preemptDelaySeconds delays the way back.',
   },
   {
     keywords: anyKeywordOf('dont_track_primary'),
     applies: ({ parent }) => parent !== undefined && hasAddressOnOtherLink(parent),
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'A director gives up all VIPs when its VRRP link fails. List addresses of the link of the VIPs in --directors.',
   },
   {
     keywords: anyKeywordOf('omega'),
     applies: ({ parent }) => parent !== undefined && contains(parent, /^(?:quorum|notify)_down$/),
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'A director that stops runs no ServerDown or QuorumDown hook, because the kernel keeps forwarding.',
   },
   {
     keywords: anyKeywordOf('rs_init_notifies'),
     applies: (line) => contains(rootOf(line), /^notify_(?:up|down)$/),
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'ServerUp and ServerDown hooks run only for changes. Those of the quorum run at the start too.',
   },
   {
     keywords: anyKeywordOf('set_supplementary_groups umask'),
     applies: (line) => contains(rootOf(line), /^(?:script|misc_path|notify\w*|quorum_(?:up|down))$/),
-    note: changedNote,
+    note: behaviourChangeNote,
     text: 'A script has one group, and the umask of the director. Set its group, or UMask= in the unit.',
   },
   {
     keywords: anyKeywordOf(
       String.raw`notify notify_(?:up|down|master\w*|backup|fault|stop|deleted) quorum_(?:up|down) \w*notify_fifo\w* (?:startup|shutdown)_script`,
     ),
-    note: droppedNote,
+    note: notImportedNote,
     isPerStatement: true,
     text: 'Directors have no such event here. The hooks of the DirectorConfiguration come nearest.',
   },
   {
     keywords: anyKeywordOf(String.raw`(?:vrrp_)?track_(?:script|file|process|bfd|group) bfd_instance`),
-    note: droppedNote,
+    note: notImportedNote,
     isPerStatement: true,
     text: 'Write a script that tests this, and list it in trackedScripts.',
   },
@@ -104,13 +104,13 @@ export const keywordAdvice: readonly KeywordAdvice[] = [
   },
   {
     keywords: anyKeywordOf('static_(?:ipaddress|routes|rules) virtual_(?:routes|rules) vrf'),
-    note: droppedNote,
+    note: notImportedNote,
     isPerStatement: true,
     text: 'Put this into the network configuration of each host, because keepalived removes it when it stops.',
   },
   {
     keywords: anyKeywordOf('net_namespace(?:_ipvs)?'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'Start the director in that network namespace.',
   },
   {
@@ -120,37 +120,37 @@ export const keywordAdvice: readonly KeywordAdvice[] = [
   },
   {
     keywords: anyKeywordOf('SSL'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'For a client certificate, set tls.clientCertificateRef in each https check.',
   },
   {
     keywords: anyKeywordOf(String.raw`use_(?:vmac\w*|ipvlan) vmac_\w+`),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'VIPs use the MAC address of their interface, and a new master announces it.',
   },
   {
     keywords: anyKeywordOf('bindto bind_port bind_if fwmark'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'Probes follow the routing table. To probe a DR or TUN server at the VIP, set through: virtualService.',
   },
   {
     keywords: anyKeywordOf('nftables_ipvs'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'Each address and port of a group is its own service. portGrouping: Together gives them one firewall mark.',
   },
   {
     keywords: anyKeywordOf('persistence_engine'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'Persistence is by client address only.',
   },
   {
     keywords: anyKeywordOf('regex_(?:min|max)_offset'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'body.matches searches the first 64 KiB.',
   },
   {
     keywords: anyKeywordOf('(?:min|max)_reply_length'),
-    note: droppedNote,
+    note: notImportedNote,
     text: 'udp.expect checks the content of a response.',
   },
   {
@@ -236,7 +236,7 @@ function describeUnknown({ at, keyword, children }: Statement, parent: Statement
   const effect = isOutside
     ? 'reads the blocks in it, so it may serve more'
     : 'ends the enclosing block at its "}", so it may serve less';
-  return droppedNote(at, `${fact}. keepalived ${effect} than the manifests do.`);
+  return notImportedNote(at, `${fact}. keepalived ${effect} than the manifests do.`);
 }
 
 /** Whether a statement is or contains one of keepalived's top-level blocks. */

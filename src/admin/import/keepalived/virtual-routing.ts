@@ -2,7 +2,9 @@ import type { VirtualRoutingSpec } from '#api';
 import { ipBits, ipFamily, isInCidr, maskAddress, type IpAddress } from '#base';
 import type { Statement } from './statement.ts';
 
-/** keepalived counts down from here for rules without a priority. */
+/**
+ * keepalived gives this priority to the first policy routing rule without one, and counts down for each further rule.
+ */
 const firstRulePriority = 16_384;
 
 /**
@@ -13,7 +15,11 @@ type Addresses = Partial<
   Record<'adoptAddresses' | 'gatewayAddresses' | 'directors', readonly IpAddress[] | undefined>
 >;
 
-/** Reads the prefix lengths of addresses, and `virtual_routes` and `virtual_rules`, which have the syntax of ip(8). */
+/**
+ * Converts the prefix lengths of VIPs, and `virtual_routes` and `virtual_rules`, into the director's setting
+ * `virtualRouting`. These two blocks have the syntax of ip(8). The routes and rules of a VRRP instance are attached to
+ * its first VIP, or else to one of its sync group.
+ */
 export function readVirtualRouting(
   root: Statement,
   { adoptAddresses, gatewayAddresses = [], directors = [] }: Addresses,
@@ -32,13 +38,13 @@ export function readVirtualRouting(
     if (vip === undefined) return [];
     const routes = readLines(instance, 'route').map((route) => route.replaceAll(/(?<=^| )gw /g, 'via '));
     const rules = readLines(instance, 'rule').map(withPriority);
-    const first = {
+    const firstSpec = {
       ...instanceAddresses[0],
       vip,
       ...(routes.length > 0 && { routes }),
       ...(rules.length > 0 && { rules }),
     };
-    return [first, ...instanceAddresses.slice(1)].filter((spec) => Object.keys(spec).length > 1);
+    return [firstSpec, ...instanceAddresses.slice(1)].filter((spec) => Object.keys(spec).length > 1);
   });
   return specs.length > 0 ? specs : undefined;
 }

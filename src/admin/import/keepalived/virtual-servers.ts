@@ -1,7 +1,7 @@
 import { schedulerNames, type Persistence, type SchedulerFlag, type SchedulerName } from '#api';
 import { ipFamily, ipToBigInt, tryParseIpAddress, type IpFamily } from '#base';
 import type { DeepPartial } from '../importer.ts';
-import { changedNote, droppedNote, quote, infoNote, sourceError, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, infoNote, sourceError, type Note } from '../notes.ts';
 import type { FirewallMarks } from '../table/firewall-marks.ts';
 import { formatServiceAddresses } from '../table/importable-service.ts';
 import { settingsKey } from '../table/merge-services.ts';
@@ -29,7 +29,12 @@ const maxEntries = 500_000;
 
 type Traffic = Pick<TableService, 'addresses' | 'ports' | 'isGrouped'>;
 
-/** Reads all virtual servers, with the defaults of keepalived's check_data.c. @throws LvsError LVS_IMPORT_INVALID */
+/**
+ * Reads all virtual servers, with the defaults of keepalived's check_data.c. Notes tell the user how the manifests
+ * differ from keepalived: `behaviourChangeNote` reports changed behaviour, `notImportedNote` a setting that is left
+ * out, and `infoNote` only informs.
+ * @throws LvsError LVS_IMPORT_INVALID
+ */
 export function readVirtualServers(
   root: Statement,
   marks: FirewallMarks,
@@ -100,7 +105,7 @@ function readVirtualServer(
   const serviceName = formatServiceAddresses({ addresses: traffic.flatMap(({ addresses }) => addresses) });
   for (const { at } of block.words[0] === 'group' ? block.readAll('persistence_granularity') : [])
     block.notes.push(
-      changedNote(
+      behaviourChangeNote(
         at,
         `persistence_granularity now applies to ${serviceName}. keepalived 2.2 ignores it for a group.`,
       ),
@@ -304,7 +309,7 @@ function readQuorum(
   if (!hasSorryServer) {
     const message =
       'Below the quorum, keepalived refuses all clients. Without a sorryServer, the remaining servers go on serving.';
-    block.notes.push(changedNote(block.readAll('quorum').at(-1)?.at ?? block.at, message));
+    block.notes.push(behaviourChangeNote(block.readAll('quorum').at(-1)?.at ?? block.at, message));
   }
   return { minimum, hysteresis, countIn: 'Weight' };
 }
@@ -317,7 +322,7 @@ function joinDuplicates(services: readonly TableService[]): readonly TableServic
     const settingsOf = (service: TableService): string => settingsKey({ ...service, servers: undefined });
     const notes = others.flatMap((other): Note[] => [
       ...other.notes,
-      (settingsOf(other) === settingsOf(first) ? infoNote : droppedNote)(
+      (settingsOf(other) === settingsOf(first) ? infoNote : notImportedNote)(
         other.at,
         `The settings of this virtual_server: ${formatServiceAddresses(other)} already has one for this port, which gets its real servers.`,
       ),

@@ -1,7 +1,7 @@
 import { defaultFailover, priorityElectionVrid, routedElectionVrid, type DirectorConfiguration } from '#api';
 import { ipBits, ipFamily, isInCidr, maskAddress, parseCidr, tryParseIpAddress, type IpAddress } from '#base';
 import type { ImportInput, DeepPartial } from '../importer.ts';
-import { changedNote, quote, infoNote } from '../notes.ts';
+import { behaviourChangeNote, quote, infoNote } from '../notes.ts';
 import type { TableService } from '../table/table.ts';
 import { boolean, integer, text, type ValueReader, type Statement } from './statement.ts';
 
@@ -33,6 +33,7 @@ export interface ImportedInstances {
   readonly floating: readonly IpAddress[];
 }
 
+/** The limits of `failover.gatewayAddresses` and `failover.instances` in a director's configuration. */
 const maxGateways = 16;
 const maxInstances = 64;
 export const linkLocal = parseCidr('fe80::/10');
@@ -103,7 +104,7 @@ function readStrictMode(block: Statement, globals: readonly Statement[]): boolea
   if ((!accepts || acceptKeyword === 'no_accept') && findGlobal('vrrp_iptables')?.words.length !== 0) {
     const cause = acceptKeyword === 'no_accept' ? 'no_accept' : 'strict mode';
     const message = `With ${cause}, keepalived drops all packets to these addresses, and directors accept them. If they must answer, remove that setting.`;
-    block.notes.push(changedNote(block.at, message));
+    block.notes.push(behaviourChangeNote(block.at, message));
   }
   return isStrict;
 }
@@ -148,7 +149,7 @@ function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: str
       infoNote(at, `The addresses after ${ip} are left out. keepalived too reads one from each line.`),
     );
   else if (words.includes('peer'))
-    notes.push(changedNote(at, `${ip} has no peer. List a route to the peer in virtualRouting.`));
+    notes.push(behaviourChangeNote(at, `${ip} has no peer. List a route to the peer in virtualRouting.`));
   else if (words.some((word) => word !== 'dev' && word !== device))
     notes.push(infoNote(at, 'Directors add addresses without options such as label, scope or brd.'));
 }
@@ -271,7 +272,10 @@ function describeElections([main, ...others]: readonly Group[], ids: readonly nu
   const delaySeconds = Math.max(...preempting.map((instance) => instance.delaySeconds));
   for (const { block } of preempting.filter((instance) => instance.delaySeconds !== delaySeconds))
     block.notes.push(
-      changedNote(block.at, `This instance preempts after ${delaySeconds} s, because all have one delay.`),
+      behaviourChangeNote(
+        block.at,
+        `This instance preempts after ${delaySeconds} s, because all have one delay.`,
+      ),
     );
   for (const [{ block }] of others.slice(ids.length))
     noteJoined(block, first, 'No further instance is possible.');
@@ -303,7 +307,7 @@ function noteCluster([main, ...others]: readonly Group[]): void {
   const [first] = main;
   const message =
     'A director that returns does not take the VIPs back. For that, set announce.l2.preferredNodes.';
-  if (first.preempts) first.block.notes.push(changedNote(first.block.at, message));
+  if (first.preempts) first.block.notes.push(behaviourChangeNote(first.block.at, message));
   for (const [{ block }] of others)
     noteJoined(block, first, 'announce.l2.spread or preferredNodes divides them.');
 }
@@ -311,7 +315,7 @@ function noteCluster([main, ...others]: readonly Group[]): void {
 function noteJoined({ at, notes }: Statement, { block }: Instance, advice: string): void {
   const name = quote(block.words[0] ?? '');
   notes.push(
-    changedNote(at, `The addresses of this instance move together with those of ${name}. ${advice}`),
+    behaviourChangeNote(at, `The addresses of this instance move together with those of ${name}. ${advice}`),
   );
 }
 

@@ -1,5 +1,5 @@
 import type { SourceFile } from '../importer.ts';
-import { droppedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
+import { notImportedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import { rejectLongLine } from '../table/source-words.ts';
 
 export interface Directive {
@@ -115,7 +115,7 @@ function parseDirective(line: string, at: SourceLocation): Directive {
 
 function noteUnused({ at, keyword }: Directive): Note {
   if (Object.hasOwn(droppedKeywords, keyword))
-    return droppedNote(at, `${keyword}. ${droppedKeywords[keyword]}`);
+    return notImportedNote(at, `${keyword}. ${droppedKeywords[keyword]}`);
   if (Object.hasOwn(needlessKeywords, keyword))
     return infoNote(at, `${keyword} is not needed: ${needlessKeywords[keyword]}.`);
   const why = /^virtual6?$/.test(keyword) ? 'must not be indented' : 'is not a keyword of ldirectord';

@@ -1,7 +1,7 @@
 import type { HealthCheckSpec } from '#api';
 import { ipFamily, tryParseIpAddress, type IpAddress } from '#base';
 import type { DeepPartial } from '../importer.ts';
-import { changedNote, droppedNote, infoNote, type Note, type SourceLocation } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, infoNote, type Note, type SourceLocation } from '../notes.ts';
 import type { ScriptDeclaration, ScriptList } from '../table/script-list.ts';
 import { encodePath, readNumber, splitEndpoint } from '../table/source-words.ts';
 import type { TableCheck } from '../table/table.ts';
@@ -73,7 +73,9 @@ export function readCheckType(settings: Settings): (typeof checkTypes)[number] {
 }
 
 /**
- * Converts ldirectord's check of one server, and adds to `notes` what the user must know about the differences.
+ * Converts ldirectord's check of one server, and adds to `notes` what the user must know: a `behaviourChangeNote` if
+ * the converted check behaves differently, a `notImportedNote` if something is not imported, and an `infoNote`
+ * otherwise.
  * @returns undefined if ldirectord does not check the server
  * @throws LvsError LVS_IMPORT_INVALID
  */
@@ -91,7 +93,7 @@ export function readCheck(
   if (type === 'on' || (type === 'negotiate' && service === 'none')) return undefined;
   const at = (settings.get('checktype') ?? settings.get('service') ?? virtual).at;
   if (/^\d+$/.test(settings.get('checktype')?.value ?? ''))
-    notes.push(changedNote(at, 'Every probe negotiates, instead of only connecting in between.'));
+    notes.push(behaviourChangeNote(at, 'Every probe negotiates, instead of only connecting in between.'));
   const probe =
     type === 'negotiate'
       ? readNegotiation(service, { ...virtual, at }, server, notes)
@@ -150,7 +152,7 @@ function readExternal(
       : { why: 'Only a program without arguments is imported. Declare it under scripts.' };
   if (declared.name !== undefined) return { script: { name: declared.name } };
   notes.push(
-    droppedNote(
+    notImportedNote(
       at,
       `The check script, so the check only ${virtual.isUdp ? 'pings' : 'connects'}. ${declared.why}`,
     ),
@@ -175,7 +177,7 @@ function readNegotiation(
   const { at, settings, isUdp } = virtual;
   const request = (server.request ?? settings.get('request')?.value ?? '').replace(/^\//, '');
   const receive = server.receive ?? settings.get('receive')?.value ?? '';
-  const noteChange = (message: string): void => void notes.push(changedNote(at, message));
+  const noteChange = (message: string): void => void notes.push(behaviourChangeNote(at, message));
   if (service === 'http' || service === 'https')
     return readHttp(service, virtual, { ...server, request, receive }, notes);
   if (service === 'smtp' || service === 'submission') return { smtp: {} };
@@ -213,7 +215,9 @@ function readHttp(
     /^https?:\/\/(?![^?:]*:[^?]*@)([^/@]*)(?:\/|$)(.*)/.exec(request) ?? [];
   const url = authority === undefined ? undefined : splitEndpoint(authority);
   if (url !== undefined && tryParseIpAddress(url.host) !== address)
-    notes.push(changedNote(at, `The check of ${address} asks that server, and not the host in its URL.`));
+    notes.push(
+      behaviourChangeNote(at, `The check of ${address} asks that server, and not the host in its URL.`),
+    );
   const contains = toLiteral(receive);
   const http = {
     method: readChoice(settings.get('httpmethod'), ['GET', 'HEAD']),

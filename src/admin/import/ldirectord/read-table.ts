@@ -1,6 +1,6 @@
 import { append, ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpFamily } from '#base';
 import type { ImportInput } from '../importer.ts';
-import { droppedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
+import { notImportedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import { readFirewallMarks, type FirewallMarks } from '../table/firewall-marks.ts';
 import { failedServersMessage } from '../table/running-host.ts';
 import { ScriptList } from '../table/script-list.ts';
@@ -152,7 +152,8 @@ class VirtualSectionReader {
       const line = `${value} ${word} ${host}:${port} ${/^\d+$/.test(host) ? 'fwm' : protocol.toLowerCase()}`;
       const command = /^[\w/.:,=@+ -]+$/.test(line) ? line.split(/ +/) : ['/bin/sh', '-c', line];
       const declared = this.#scripts.declare({ at, command, user: 'root' });
-      if (declared.name === undefined) notes.push(droppedNote(at, `fallbackcommand. ${declared.why}`));
+      // A dropped note tells the user that the manifests lack this part of the source.
+      if (declared.name === undefined) notes.push(notImportedNote(at, `fallbackcommand. ${declared.why}`));
       else this.#scripts.hooks.push({ script: declared.name, events: [event], ...filter });
     }
   }

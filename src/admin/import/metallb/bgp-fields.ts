@@ -1,4 +1,4 @@
-import { droppedNote, quote, type Note } from '../notes.ts';
+import { notImportedNote, quote, type Note } from '../notes.ts';
 import type { Field } from './field.ts';
 
 /**
@@ -51,7 +51,7 @@ export class BgpFields {
       .filter(({ key, isSet, value }) => isSet && value !== false && value !== find(defaults, key))
       .filter(({ key }) => !this.#read.has(normalize(key)))
       .map(({ at, key }) =>
-        droppedNote(at, `The field ${quote(key)}. ${find(advice, key) ?? 'It has no equivalent.'}`),
+        notImportedNote(at, `The field ${quote(key)}. ${find(advice, key) ?? 'It has no equivalent.'}`),
       );
   }
 }

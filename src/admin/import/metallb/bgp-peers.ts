@@ -2,7 +2,7 @@
 import { apiVersion, isLoopbackPeer } from '#api';
 import { tryParseIpAddress } from '#base';
 import type { ImportedObject, ImportResult } from '../importer.ts';
-import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, type Note } from '../notes.ts';
 import { BgpFields } from './bgp-fields.ts';
 import type { MetalLbConfiguration, NamedSpec } from './configuration.ts';
 import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
@@ -41,7 +41,7 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
   );
   if (unsupportedField !== undefined) {
     const advice = 'A BGPPeer needs the address and the AS number of a router in the default VRF.';
-    return droppedNote(
+    return notImportedNote(
       unsupportedField.at,
       `The peer ${quote(name)}, because of ${quote(unsupportedField.key)}. ${advice}`,
     );
@@ -65,14 +65,15 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
   if (spec.bfd !== undefined && spec.asn === spec.localASN && spec.multihop === undefined) {
     const message =
       'With BFD, this iBGP router must be in a subnet of the directors. Otherwise, set multihop.';
-    notes.push(changedNote(fields.get('bfdProfile').at, message));
+    notes.push(behaviourChangeNote(fields.get('bfdProfile').at, message));
   }
   const address = typeof spec.address === 'string' ? tryParseIpAddress(spec.address) : undefined;
   if (address !== undefined && isLoopbackPeer(address)) {
     const message =
       "This peer runs on each director's own host. It must accept the host's address as the next hop.";
-    notes.push(changedNote(fields.get('peerAddress').at, message));
+    notes.push(behaviourChangeNote(fields.get('peerAddress').at, message));
   }
+  // `noteUnread` tells the user of each field that was not converted, unless it has the value in the second argument.
   // MetalLB ignores disableMP.
   notes.push(...fields.noteUnread(peerAdvice, { disableMP: true }));
   return { manifest: { apiVersion, kind: 'BGPPeer', metadata: { name }, spec }, at, notes };
@@ -96,7 +97,7 @@ function convertPassword(peer: NamedSpec, fields: BgpFields, notes: Note[]): obj
     ? secretStep
     : `The password is not copied. Put it into the key "password" of a Secret ${namespace}/${name}`;
   notes.push(
-    changedNote(
+    behaviourChangeNote(
       (isInSecret ? secret : password).at,
       `${step}, and let directors read it (docs/guides/bgp.md).`,
     ),
@@ -110,7 +111,7 @@ function convertBfd(peer: BgpFields, profiles: readonly NamedSpec[], notes: Note
   const profile = profiles.find(({ name }) => name === reference.text());
   if (profile === undefined) {
     const message = `The BFD profile ${quote(reference.text())} is not in this file, so BFD has its defaults.`;
-    notes.push(changedNote(reference.at, message));
+    notes.push(behaviourChangeNote(reference.at, message));
     return {};
   }
   const fields = new BgpFields(profile.spec);
@@ -130,6 +131,6 @@ function convertNodes(fields: BgpFields, notes: Note[]): object | undefined {
   const selector = uniteSelectors(readSelectors(field));
   if (selector !== undefined) return selectsAll(selector) ? undefined : selector;
   const advice = 'A BGPPeer has one selector. Give these nodes a common label, and set nodeSelector.';
-  notes.push(droppedNote(field.at, `nodeSelectors, so every director connects. ${advice}`));
+  notes.push(notImportedNote(field.at, `nodeSelectors, so every director connects. ${advice}`));
   return undefined;
 }

@@ -1,6 +1,10 @@
-/** Converts the BGP advertisements of a pool into its `announce.routed`. */
+/**
+ * Converts the BGP advertisements of a MetalLB pool into its `announce.routed`. A `Note` tells the user what differs
+ * after the import: `notImportedNote` is for a setting that is lost, and `behaviourChangeNote` for one that behaves
+ * differently.
+ */
 import { ipFamily, isEqualJson, tryParseIpAddress, type IpRange } from '#base';
-import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, type Note } from '../notes.ts';
 import { BgpFields } from './bgp-fields.ts';
 import type { Advertisement, MetalLbConfiguration, Route } from './configuration.ts';
 import type { Field } from './field.ts';
@@ -44,7 +48,7 @@ export function convertRoutes(
     const value = (aliases.get(field.text()) ?? field.text()).replace(/^large:/, '');
     if (/^\d+(?::\d+){1,2}$/.test(value)) return [value];
     notes.push(
-      droppedNote(field.at, `The community ${quote(value)} is not in this file. Import them together.`),
+      notImportedNote(field.at, `The community ${quote(value)} is not in this file. Import them together.`),
     );
     return [];
   };
@@ -82,7 +86,7 @@ export function convertRoutes(
     notes: [
       ...notes,
       ...messages.flatMap((message) =>
-        message === false ? [] : advertisements.map(({ at }) => changedNote(at, message)),
+        message === false ? [] : advertisements.map(({ at }) => behaviourChangeNote(at, message)),
       ),
     ],
   };

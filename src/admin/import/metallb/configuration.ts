@@ -1,4 +1,7 @@
-/** MetalLB's configuration, whichever of its formats it came in. */
+/**
+ * MetalLB's configuration, whichever of its formats it came in. A `Field` is a YAML value that knows its file and line,
+ * and a `Note` tells the user what differs after the import.
+ */
 import type { LabelSelector } from '#api';
 import type { Note, SourceLocation } from '../notes.ts';
 import type { Field } from './field.ts';

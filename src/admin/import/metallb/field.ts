@@ -1,7 +1,7 @@
 import { formatFieldPath, type FieldPath } from '#api';
 import { isRecord } from '#base';
 import { readYamlDocuments } from '#manifests';
-import { droppedNote, quote, sourceError, type Note, type SourceLocation } from '../notes.ts';
+import { notImportedNote, quote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 
 /**
  * A value of a YAML document that knows its file and line. Reading it as the wrong type throws an error that names
@@ -81,7 +81,7 @@ export class Field {
     return this.fields()
       .filter(({ key }) => !known.includes(key))
       .map(({ at, key }) =>
-        droppedNote(at, `The field ${quote(key)} is unknown here. Check its spelling and indentation.`),
+        notImportedNote(at, `The field ${quote(key)} is unknown here. Check its spelling and indentation.`),
       );
   }
 

@@ -3,7 +3,7 @@
  * address in the VIP's subnet. Directors do so only for the VIPs that are listed in `failover.interfaces`.
  */
 import { ipFamily, ipFromBigInt, ipToBigInt, type IpAddress, type IpRange } from '#base';
-import { changedNote, droppedNote, quote, type Note, type SourceLocation } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, type Note, type SourceLocation } from '../notes.ts';
 import type { Advertisement } from './configuration.ts';
 
 /** The limit of addresses in one entry of `failover.interfaces`. */
@@ -29,7 +29,7 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
     if (first === undefined) continue;
     const names = [...new Set(interfaces.map(({ name }) => quote(name)))];
     const noteDropped = (why: string): void =>
-      void notes.push(droppedNote(first.at, `interfaces of the pool ${quote(pool)}. ${why}`));
+      void notes.push(notImportedNote(first.at, `interfaces of the pool ${quote(pool)}. ${why}`));
     if (names.length > 1) {
       noteDropped(
         'A director announces a VIP only on the interface that has its subnet. If the nodes have no address in that ' +
@@ -59,7 +59,7 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
   const message =
     'interfaces. A director announces a VIP on the interface that has its subnet. If the nodes have no address in that ' +
     `subnet, put this into the Helm value director.configuration.failover.interfaces: [${entries.join(', ')}]`;
-  return [changedNote(firstAt, message), ...notes];
+  return [behaviourChangeNote(firstAt, message), ...notes];
 }
 
 /** @returns undefined if the range has more than `max` */

@@ -2,8 +2,8 @@ import { apiVersion } from '#api';
 import { isInIpRange, tryParseIpAddress, type IpRange } from '#base';
 import type { ImportResult, ImportedObject, Importer } from '../importer.ts';
 import {
-  changedNote,
-  droppedNote,
+  behaviourChangeNote,
+  notImportedNote,
   formatLocation,
   quote,
   infoNote,
@@ -30,7 +30,9 @@ export const metallbImporter: Importer = {
 function convertConfiguration(configuration: MetalLbConfiguration): ImportResult {
   const { pools, advertisements, services } = configuration;
   rejectDuplicates(pools);
+  // The access of a pool says which namespaces may use it, and whether Services get its addresses without naming it.
   const poolAccesses = pools.map(convertPoolAccess);
+  // Each pool removes its addresses from this map below, so only those without a pool remain.
   const addressesWithoutPool = Map.groupBy(services.flatMap(addressUsesOf), ({ address }) => address);
   const advertised: AdvertisedPool[] = [];
   const objects = poolAccesses.map((access): ImportedObject => {
@@ -68,7 +70,7 @@ function convertConfiguration(configuration: MetalLbConfiguration): ImportResult
   const noPoolNotes = [...addressesWithoutPool.values()]
     .flat()
     .map(({ address, service: { object, namespace, name } }) =>
-      changedNote(
+      behaviourChangeNote(
         object.at,
         `No pool has the address ${quote(address)} of Service ${namespace}/${name}. Add it to one.`,
       ),
@@ -101,11 +103,11 @@ function noteAdvertisements({ pools, advertisements }: MetalLbConfiguration): re
     const missing = advertisement.pools
       .filter(({ name }) => !names.has(name))
       .map(({ name, at }) =>
-        droppedNote(at, `The pool ${quote(name)} is not in this file. Import them together.`),
+        notImportedNote(at, `The pool ${quote(name)} is not in this file. Import them together.`),
       );
     const isUnused = missing.length === 0 && !pools.some((pool) => isAdvertisedBy(pool, advertisement));
     const unused = isUnused
-      ? [droppedNote(advertisement.at, 'This advertisement selects no pool of this file.')]
+      ? [notImportedNote(advertisement.at, 'This advertisement selects no pool of this file.')]
       : [];
     return [...missing, ...unused, ...advertisement.notes];
   });

@@ -10,7 +10,7 @@ import {
   tryParseIpAddress,
   type IpRange,
 } from '#base';
-import { droppedNote, quote, type Note } from '../notes.ts';
+import { notImportedNote, quote, type Note } from '../notes.ts';
 import type { MetalLbPool } from './configuration.ts';
 import type { Field } from './field.ts';
 
@@ -34,7 +34,7 @@ export function convertAddresses({ addresses, avoidBuggyIPs }: MetalLbPool): Poo
   return {
     texts,
     ranges: texts.map(parseIpRange),
-    notes: fits ? [] : [droppedNote(avoidBuggyIPs.at, `${avoidBuggyIPs.key}. ${advice}`)],
+    notes: fits ? [] : [notImportedNote(avoidBuggyIPs.at, `${avoidBuggyIPs.key}. ${advice}`)],
   };
 }
 

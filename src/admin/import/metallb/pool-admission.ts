@@ -1,9 +1,10 @@
 /**
- * Converts `autoAssign` and `serviceAllocation`: which namespaces may use a pool, and whether Services get its
- * addresses without naming it.
+ * Converts MetalLB's `autoAssign` and `serviceAllocation`: which namespaces may use a pool, and whether Services get
+ * its addresses without naming it. The `notes` tell the user which settings are lost (`notImportedNote`) or behave
+ * differently (`behaviourChangeNote`).
  */
 import type { LabelSelector } from '#api';
-import { changedNote, droppedNote, quote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, type Note } from '../notes.ts';
 import type { MetalLbPool } from './configuration.ts';
 import { readSelectors, selectsAll, uniteSelectors } from './selectors.ts';
 
@@ -37,7 +38,7 @@ export function convertPoolAccess(pool: MetalLbPool): PoolAccess {
   if (selectors.length > 1 && unitedSelector === undefined) {
     const message =
       'All namespaceSelectors but the first. A pool has one selector; list the other namespaces by name.';
-    notes.push(droppedNote(allocation.get('namespaceSelectors').at, message));
+    notes.push(notImportedNote(allocation.get('namespaceSelectors').at, message));
   }
   const serviceSelectors = readSelectors(allocation.get('serviceSelectors'));
   // A pool for selected Services cannot be a default pool, which would give its addresses to all Services.
@@ -46,7 +47,7 @@ export function convertPoolAccess(pool: MetalLbPool): PoolAccess {
     const message =
       'serviceSelectors. Services keep their addresses. A new one gets an address of this pool only with the ' +
       `annotation networking.lvs-operator.io/address-pool: ${pool.name}, which any Service of its namespaces may set.`;
-    notes.push(droppedNote(allocation.get('serviceSelectors').at, message));
+    notes.push(notImportedNote(allocation.get('serviceSelectors').at, message));
   }
   const isForAllNamespaces = namespaces.length + selectors.length === 0 || selectors.some(selectsAll);
   const priority = allocation.get('priority').number(0);
@@ -74,7 +75,7 @@ export function notePoolOrder(access: PoolAccess, allPools: readonly PoolAccess[
   const message =
     `MetalLB prefers this pool to ${quote(earlierPool.pool.name)}, but default pools are tried in the order of their ` +
     'names. Rename one, or remove "default" from the other. Services keep their addresses.';
-  return [changedNote(pool.allocation?.at ?? pool.at, message)];
+  return [behaviourChangeNote(pool.allocation?.at ?? pool.at, message)];
 }
 
 /** Whether some namespace may be allowed to use both pools. */

@@ -1,7 +1,10 @@
-/** Converts the advertisements of a pool into its `announce`. */
+/**
+ * Converts the MetalLB advertisements of a pool into its `announce`. Notes tell the user where the result differs:
+ * `notImportedNote` for what it lacks, and `behaviourChangeNote` for what behaves differently.
+ */
 import { matchesLabels, type LabelSelector } from '#api';
 import type { IpRange } from '#base';
-import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, infoNote, type Note } from '../notes.ts';
 import { convertRoutes } from './bgp-routes.ts';
 import type { Advertisement, MetalLbConfiguration, MetalLbPool } from './configuration.ts';
 import { selectsAll, uniteSelectors } from './selectors.ts';
@@ -34,7 +37,7 @@ export function convertAnnouncement(
       notes: [
         ...allowed.notes,
         ...preferred.notes,
-        ...bgp.map(({ at }) => droppedNote(at, bothProtocolsMessage)),
+        ...bgp.map(({ at }) => notImportedNote(at, bothProtocolsMessage)),
       ],
     };
   }
@@ -46,7 +49,7 @@ export function convertAnnouncement(
   const message =
     `No advertisement in this file selects the pool ${name}, so it is served only where a director's host has the ` +
     'address already. If an advertisement is missing, import them together, or set announce.l2.';
-  return { announce: { none: {} }, notes: [changedNote(pool.at, message)] };
+  return { announce: { none: {} }, notes: [behaviourChangeNote(pool.at, message)] };
 }
 
 interface Selection {
@@ -61,7 +64,9 @@ function convertAllowedNodes(advertisements: readonly Advertisement[]): Selectio
   if (selector === undefined) {
     const advice =
       'A pool has one selector. Give these nodes a common label, and set announce.l2.allowedNodes.';
-    return { notes: note(droppedNote, `nodeSelectors, so every director may announce the pool. ${advice}`) };
+    return {
+      notes: note(notImportedNote, `nodeSelectors, so every director may announce the pool. ${advice}`),
+    };
   }
   if (selectsAll(selector)) return { notes: [] };
   return {
@@ -84,7 +89,7 @@ function convertPreferredNodes(advertisements: readonly Advertisement[]): Select
   return {
     selector: unitedSelector ?? first.selector,
     notes: advertisements.flatMap(({ at, preferences }) =>
-      isLossless || preferences.length === 0 ? [] : [changedNote(at, message)],
+      isLossless || preferences.length === 0 ? [] : [behaviourChangeNote(at, message)],
     ),
   };
 }

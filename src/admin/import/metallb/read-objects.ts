@@ -1,8 +1,12 @@
-/** Reads MetalLB's custom resources, and the Services that come with them. */
+/**
+ * Reads MetalLB's custom resources, and the Services that come with them. A `Field` is a YAML value with its file and
+ * line (`at`). *Notes* tell the user what the import leaves out (`notImportedNote`), or converts into something that
+ * behaves differently (`behaviourChangeNote`).
+ */
 import { apiGroup } from '#api';
 import { formatCount, isRecord } from '#base';
 import type { SourceFile } from '../importer.ts';
-import { changedNote, droppedNote, quote, infoNote, type Note } from '../notes.ts';
+import { behaviourChangeNote, notImportedNote, quote, infoNote, type Note } from '../notes.ts';
 import { readRoute } from './bgp-routes.ts';
 import type { Advertisement, MetalLbConfiguration, MetalLbPool, NamedSpec } from './configuration.ts';
 import { readFields, type Field } from './field.ts';
@@ -62,6 +66,8 @@ function unwrapList(document: Field): readonly Field[] {
 
 /** @returns false if the object does not configure MetalLB */
 function readObject(object: Field, text: string, into: MetalLbConfiguration): boolean {
+  // MetalLB up to 0.12 is configured by one ConfigMap. The document may be its content, or the values of the old Helm
+  // chart.
   const oldConfiguration = findOldConfiguration(object);
   if (oldConfiguration !== undefined) {
     readOldConfiguration(oldConfiguration, into);
@@ -79,7 +85,7 @@ function readObject(object: Field, text: string, into: MetalLbConfiguration): bo
   if (group !== 'metallb.io' || statusKinds.has(kind)) return false;
   const reader = readers.get(kind);
   if (reader === undefined)
-    into.notes.push(droppedNote(object.at, `${formatObjectName(object)}. This kind has no equivalent.`));
+    into.notes.push(notImportedNote(object.at, `${formatObjectName(object)}. This kind has no equivalent.`));
   else {
     reader(object, into);
     into.notes.push(...object.noteUnknown(['apiVersion', 'kind', 'metadata', 'spec', 'status']));
@@ -126,7 +132,7 @@ const droppedL2Fields = {
 function readL2Advertisement(object: Field): Advertisement {
   const spec = object.get('spec');
   const droppedFieldNotes = Object.entries(droppedL2Fields).flatMap(([key, advice]): Note[] =>
-    spec.get(key).isSet ? [droppedNote(spec.get(key).at, `${key}. ${advice}`)] : [],
+    spec.get(key).isSet ? [notImportedNote(spec.get(key).at, `${key}. ${advice}`)] : [],
   );
   const known = [
     ...poolFields,
@@ -193,7 +199,7 @@ function readService(object: Field, { services, notes }: MetalLbConfiguration): 
   if (className.isSet) {
     const advice =
       'so services.withoutClass leaves it alone. Move it by itself, as docs/guides/migrate-from-metallb.md shows.';
-    notes.push(changedNote(className.at, `Service ${namespace}/${name} has a class, ${advice}`));
+    notes.push(behaviourChangeNote(className.at, `Service ${namespace}/${name} has a class, ${advice}`));
   }
   return true;
 }

@@ -1,5 +1,5 @@
 /** Reads the ConfigMap of MetalLB up to 0.12, and its kind AddressPool up to 0.13. There, each pool has a protocol. */
-import { changedNote, quote } from '../notes.ts';
+import { behaviourChangeNote, quote } from '../notes.ts';
 import { toLabel } from '../table/names.ts';
 import { readRoute } from './bgp-routes.ts';
 import type { MetalLbConfiguration } from './configuration.ts';
@@ -20,8 +20,9 @@ export function findOldConfiguration(document: Field): Field | undefined {
 }
 
 /**
+ * Reads MetalLB's old ConfigMap, whose configuration is a YAML text in `data.config`.
  * @param text of the whole file
- * @returns false for another ConfigMap
+ * @returns false if the ConfigMap does not configure MetalLB
  */
 export function readOldConfigMap(object: Field, text: string, into: MetalLbConfiguration): boolean {
   const config = object.get('data').get('config');
@@ -74,7 +75,7 @@ function readOldPool(
     avoidBuggyIPs: spec.get(keys.avoidBuggyIPs),
     allocation: undefined,
     notes: [
-      ...(validName === name.text() ? [] : [changedNote(name.at, renameMessage)]),
+      ...(validName === name.text() ? [] : [behaviourChangeNote(name.at, renameMessage)]),
       ...spec.noteUnknown(['name', 'protocol', 'addresses', ...Object.values(keys)]),
     ],
   });

@@ -10,7 +10,7 @@ import {
 import { isEqualJson, isRecord } from '#base';
 import { checkProblem } from '#plan';
 import type { DeepPartial } from '../importer.ts';
-import { changedNote, type Note } from '../notes.ts';
+import { behaviourChangeNote, type Note } from '../notes.ts';
 import { withoutUndefined } from '../valid-objects.ts';
 import type { TableCheck } from './table.ts';
 
@@ -46,8 +46,11 @@ export function adaptCheck(
   return adapted.check;
 }
 
-/** A change to a check, from which a note is made for each place in the source that has this check. */
-type Adjustment = readonly [makeNote: typeof changedNote, message: string];
+/**
+ * A change to a check. For each place in the source that has this check, `makeNote` makes a note from it, which tells
+ * the user what behaves differently after the import.
+ */
+type Adjustment = readonly [makeNote: typeof behaviourChangeNote, message: string];
 
 /** A cache for one import. Most servers have the same check, and parsing it for each would take most of the time. */
 export type CheckCache = Map<string, { readonly check: Check; readonly adjustments: readonly Adjustment[] }>;
@@ -67,16 +70,22 @@ function simplify(check: Check, adjustments: Adjustment[]): Check {
     http?.additionalRequests !== undefined &&
     errors.some(({ path }) => path.includes('additionalRequests'))
   ) {
-    adjustments.push([changedNote, `The ${type} check sends only its first request, because ${problem}.`]);
+    adjustments.push([
+      behaviourChangeNote,
+      `The ${type} check sends only its first request, because ${problem}.`,
+    ]);
     return simplify({ ...check, [type]: { ...http, additionalRequests: undefined } }, adjustments);
   }
   if (http?.body !== undefined && errors.some(({ path }) => path.includes('body'))) {
-    adjustments.push([changedNote, `The ${type} check does not test the content, because ${problem}.`]);
+    adjustments.push([
+      behaviourChangeNote,
+      `The ${type} check does not test the content, because ${problem}.`,
+    ]);
     return simplify({ ...check, [type]: { ...http, body: undefined } }, adjustments);
   }
   const isDatagram = type === 'udp' || type === 'dns';
   adjustments.push([
-    changedNote,
+    behaviourChangeNote,
     `The ${type} check ${isDatagram ? 'becomes a ping' : 'only connects'}, because ${problem}.`,
   ]);
   const simple = isDatagram ? 'icmp' : 'tcp';
@@ -105,7 +114,7 @@ function clampNumbers(spec: Check, adjustments: Adjustment[]): Check {
     const clamped = Math.min(Math.max(Math.round(value), min), max);
     if (clamped !== value)
       adjustments.push([
-        changedNote,
+        behaviourChangeNote,
         `${field} is ${clamped} instead of ${value}: it takes whole numbers from ${min} to ${max}.`,
       ]);
     return clamped;

@@ -3,7 +3,7 @@ import type { IpAddress } from '#base';
 import { groupResources } from '#manifests';
 import { computeDesiredState, type DesiredState, type DirectorFacts } from '#plan';
 import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
-import { changedNote } from '../notes.ts';
+import { behaviourChangeNote } from '../notes.ts';
 import { keepValidObjects, leaveOutObjects, formatManifestName, withoutUndefined } from '../valid-objects.ts';
 import { noteLocalServers } from './local-servers.ts';
 import { makeServiceImportable } from './importable-service.ts';
@@ -49,6 +49,7 @@ export function convertTable(sourceTable: LvsTable, input: ImportInput): ImportR
     ...importableServices.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
   ];
   const result = noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
+  // `isServedHere` says that this host serves a service or floating address of the source now.
   return { ...result, isServedHere: findServedLocation(sourceTable, input) !== undefined };
 }
 
@@ -90,7 +91,7 @@ function noteUnheldAddresses(
     .flatMap((pool) =>
       listProblems([pool], { directors, gatewayAddresses: [], isFromFiles: true })
         .filter(({ path }) => path[1] === 'floatingAddresses')
-        .map(({ message }) => changedNote(pool.at, message)),
+        .map(({ message }) => behaviourChangeNote(pool.at, message)),
     );
   return { objects, notes: [...notes, ...unheldNotes] };
 }

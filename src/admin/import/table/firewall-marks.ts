@@ -11,8 +11,8 @@ import {
 } from '#base';
 import type { ImportInput, Importer, SourceFile } from '../importer.ts';
 import {
-  changedNote,
-  droppedNote,
+  behaviourChangeNote,
+  notImportedNote,
   quote,
   infoNote,
   sourceError,
@@ -46,7 +46,11 @@ export interface FirewallMarks {
   find(mark: number, family: IpFamily, at: SourceLocation, notes: Note[]): Traffic | undefined;
 }
 
-/** Reads the file of `iptablesFlag`, or the rules of a host that serves the mark. @throws LvsError LVS_IMPORT_INVALID */
+/**
+ * Reads the iptables rules that set firewall marks: from the file of `iptablesFlag`, or else from this host if its IPVS
+ * has a service for the mark.
+ * @throws LvsError LVS_IMPORT_INVALID
+ */
 export function readFirewallMarks(input: ImportInput): FirewallMarks {
   const read = (): ReadonlyMap<number, readonly MarkRule[]> | undefined => {
     const file = readPacketRules(input);
@@ -56,15 +60,15 @@ export function readFirewallMarks(input: ImportInput): FirewallMarks {
   return {
     find: (mark, family, at, notes) => {
       const byMark = rulesFromFlag ?? (hasMarkService(input, mark) ? read() : undefined);
-      const parts = (byMark?.get(mark) ?? [])
+      const trafficOfRules = (byMark?.get(mark) ?? [])
         .flatMap((rule) => readTraffic(rule, notes) ?? [])
         .filter(({ addresses }) => addresses.every((ip) => ipFamily(ip) === family));
-      if (parts.length > 0) return mergeMarkRules(parts, mark, at, notes);
+      if (trafficOfRules.length > 0) return mergeMarkRules(trafficOfRules, mark, at, notes);
       const why =
         byMark === undefined
           ? 'its addresses and ports are in iptables. Pass the output of iptables-save with --iptables'
           : `no usable ${family} rule sets that mark. Write a VirtualService with portGrouping Together`;
-      notes.push(droppedNote(at, `The service of firewall mark ${mark} and its real servers: ${why}.`));
+      notes.push(notImportedNote(at, `The service of firewall mark ${mark} and its real servers: ${why}.`));
       return undefined;
     },
   };
@@ -91,11 +95,15 @@ const knownOptions =
 const sourceOption = /^(?:-s|--source)$/;
 const portOption = /^--(?:dport|destination-port)s?$/;
 
+/**
+ * Returns the addresses and ports that a rule marks. If a VirtualService cannot express them, it adds a note and
+ * returns undefined.
+ */
 function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | undefined {
   const valueOf = (name: RegExp): string | undefined =>
     words.find((_word, index) => name.test(words[index - 1] ?? ''));
   const leaveOut = (why: string): undefined =>
-    void notes.push(droppedNote(at, `This rule for mark ${mark}: ${why}.`));
+    void notes.push(notImportedNote(at, `This rule for mark ${mark}: ${why}.`));
   if (words.some((word, index) => word === '!' && knownOptions.test(words[index + 1] ?? '')))
     return leaveOut(
       'a VirtualService lists what it serves, and has no exceptions. For a transparent cache, list ' +
@@ -119,7 +127,7 @@ function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | un
     conditions.push('the rules that lead to its chain');
   if (conditions.length > 0)
     notes.push(
-      changedNote(
+      behaviourChangeNote(
         at,
         `Mark ${mark} no longer depends on ${conditions.map(quote).join(', ')}. sourceRanges can limit the clients.`,
       ),
@@ -180,7 +188,7 @@ function mergeMarkRules(parts: readonly Traffic[], mark: number, at: SourceLocat
     JSON.stringify(joinPorts(parts.flatMap((part) => (part.addresses.includes(ip) ? part.ports : []))));
   if (addresses.length > maxAddresses || addresses.some((ip) => portsOf(ip) !== JSON.stringify(ports)))
     notes.push(
-      changedNote(
+      behaviourChangeNote(
         at,
         `Mark ${mark} is served with all its ports on all its addresses, ${maxAddresses} at a time.`,
       ),

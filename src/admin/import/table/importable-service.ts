@@ -2,7 +2,14 @@ import { schedulerTraits, type HealthCheckSpec } from '#api';
 import { ipFamily, type IpAddress } from '#base';
 import { reservedReason } from '#plan';
 import type { ImportInput, DeepPartial } from '../importer.ts';
-import { changedNote, droppedNote, changesBehaviour, infoNote, sourceError, type Note } from '../notes.ts';
+import {
+  behaviourChangeNote,
+  notImportedNote,
+  changesBehaviour,
+  infoNote,
+  sourceError,
+  type Note,
+} from '../notes.ts';
 import { adaptCheck, type CheckCache } from './adapt-check.ts';
 import type { TableDestination, TableForwarding, TablePort, TableServer, TableService } from './table.ts';
 
@@ -13,8 +20,9 @@ type Role = 'real server' | 'sorry server';
 type ServicesByVip = ReadonlyMap<IpAddress, readonly { readonly service: TableService }[]>;
 
 /**
- * A service of the source, in a form that our API can express. It has no port 0, and a server has a port only if it
- * differs from the port of the service.
+ * A service of the configuration that is being imported (the source), in a form that our API can express. It has no
+ * port 0, and a server has a port only if it differs from the port of the service. The `Table…` types describe the
+ * source as an IPVS table.
  */
 export interface ImportableService extends Omit<TableService, 'servers'> {
   readonly servers: readonly ImportableServer[];
@@ -27,6 +35,7 @@ export interface ImportableServer extends Omit<TableServer, 'check'> {
 /**
  * Changes or drops the parts of a service that a director would reject, with a note for the user about each.
  * @param vips the services of each VIP
+ * @param checkCache the health checks that this import has already converted
  * @throws LvsError LVS_IMPORT_INVALID if no real server is left
  */
 export function makeServiceImportable(
@@ -40,7 +49,7 @@ export function makeServiceImportable(
   const name = formatServiceAddresses(service);
   const addresses = service.addresses.filter((ip) => {
     const why = reservedReason(ip);
-    if (why !== undefined) notes.push(droppedNote(at, `${ip} ${why}, so it cannot be a VIP.`));
+    if (why !== undefined) notes.push(notImportedNote(at, `${ip} ${why}, so it cannot be a VIP.`));
     return why === undefined;
   });
   const hasAllPorts = service.ports.some(({ port }) => port === 0);
@@ -55,7 +64,7 @@ export function makeServiceImportable(
     service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
   if (service.onePacket === true && !allowsOnePacket)
     notes.push(
-      droppedNote(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`),
+      notImportedNote(at, `One-packet scheduling of ${name}: onePacket requires UDP without persistence.`),
     );
 
   const adaptedService = { ...service, addresses, ports };
@@ -68,7 +77,7 @@ export function makeServiceImportable(
         ? undefined
         : findRejection(server, adaptedService, vips);
     seen.add(key);
-    if (why !== undefined) notes.push(droppedNote(server.at, `The ${role} ${server.address} ${why}.`));
+    if (why !== undefined) notes.push(notImportedNote(server.at, `The ${role} ${server.address} ${why}.`));
     // A range of ports cannot translate to the server's port. With persistence that changes nothing, because the kernel
     // then ignores the server's port too (ip_vs_sched_persist).
     else if (
@@ -78,7 +87,7 @@ export function makeServiceImportable(
       service.persistence === undefined
     )
       notes.push(
-        changedNote(
+        behaviourChangeNote(
           server.at,
           `${server.address} gets the port of the client instead of ${server.port}, because a range keeps its ports.`,
         ),
@@ -176,6 +185,7 @@ function isOnOwnVip(server: TableDestination, role: Role, service: TableService)
     : adaptDestination(server, service).port !== undefined;
 }
 
+/** Returns why a director would reject a server, as the end of a sentence about it, or undefined. */
 function findRejection(
   { address, forwarding }: TableDestination,
   { addresses }: TableService,
@@ -191,6 +201,7 @@ function findRejection(
   );
 }
 
+/** Returns a server as our API writes it: with a port only if NAT translates to another one. */
 function adaptDestination(
   { at, address, port, forwarding }: TableDestination,
   { ports }: TableService,
@@ -231,7 +242,7 @@ function adaptServer(
   const lower = Math.min(server.lowerThreshold ?? 0, upper);
   if (upper !== (server.upperThreshold ?? 0) || lower !== (server.lowerThreshold ?? 0))
     notes.push(
-      changedNote(
+      behaviourChangeNote(
         server.at,
         `The thresholds of ${server.address} are ${upper} (upper) and ${lower} (lower).`,
       ),
@@ -262,7 +273,7 @@ function findWeightScale(service: TableService, notes: Note[]): number {
       check?.spec.script?.dynamicWeight !== true,
   );
   const message = `The weights of ${name} are scaled down, so that ${highest} becomes ${maxWeight}.`;
-  notes.push((keepsShares ? infoNote : changedNote)(service.at, message));
+  notes.push((keepsShares ? infoNote : behaviourChangeNote)(service.at, message));
   return scale;
 }
 

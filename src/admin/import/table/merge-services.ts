@@ -7,7 +7,8 @@ const maxMergedPorts = 64;
 
 /**
  * Joins the services that differ only in their addresses, then those that differ only in their ports, and divides those
- * with too many addresses. The IPVS table stays the same.
+ * with too many addresses or ports. The IPVS table stays the same. A service with `isGrouped` is one firewall mark for
+ * all its ports, so it is not joined with others, and its ports stay together.
  */
 export function mergeServices(services: readonly ImportableService[]): readonly ImportableService[] {
   return merge(merge(services, 'addresses'), 'ports').flatMap((service) =>

@@ -10,7 +10,7 @@ import {
   type IpAddress,
 } from '#base';
 import type { ImportInput, ImportedObject } from '../importer.ts';
-import { changedNote, infoNote, type Note } from '../notes.ts';
+import { behaviourChangeNote, infoNote, type Note } from '../notes.ts';
 import { formatServiceAddresses, type ImportableService } from './importable-service.ts';
 import { listControlPorts } from './local-servers.ts';
 import { createNamer, toLabel } from './names.ts';
@@ -41,6 +41,7 @@ export function makePoolObjects(
     const poolServices = services.filter(({ addresses }) =>
       addresses.some((ip) => isBoundByDirector(ip) === isBound),
     );
+    // Floating addresses fail over between the directors, but have no service.
     const floating = splitIntoChunks(isBound ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
     const at = poolServices[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
     if (at === undefined) return [];
@@ -59,6 +60,7 @@ export function makePoolObjects(
           ...noteGroupedVipTakeover(poolServices, vrrpVips),
         ]
       : [infoNote(at, unboundVipsMessage)];
+    // These are management ports of nodes, such as SSH, which a pool must allow for a real server on a director.
     const controlPorts = listControlPorts(poolServices);
     const controlPortNotes =
       controlPorts.length === 0 ? [] : [infoNote(at, describeControlPorts(controlPorts, target))];
@@ -108,7 +110,7 @@ function noteGroupedVipTakeover(
     if (isGrouped !== true || foreignVips.length === 0) return [];
     const name = formatServiceAddresses({ addresses: foreignVips });
     return [
-      changedNote(
+      behaviourChangeNote(
         at,
         `portGrouping Together requires that directors bind ${name}. Remove it from the host first.`,
       ),

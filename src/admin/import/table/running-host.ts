@@ -3,7 +3,7 @@
  */
 import { ipFamily, ipToBytes, tryParseIpAddress, type IpAddress } from '#base';
 import type { ImportInput, SourceFile } from '../importer.ts';
-import { changedNote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
+import { behaviourChangeNote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import type { LvsTable, TableService } from './table.ts';
 
 type Host = Pick<ImportInput, 'files' | 'flags' | 'readIptablesSave'>;
@@ -51,7 +51,10 @@ export function adaptToHost(table: LvsTable, host: Host): LvsTable {
   if (at === undefined) return { ...table, notes };
   notes.push(
     rules === undefined
-      ? changedNote(at, 'The NAT rules of this host cannot be read. Import as root, or pass --iptables.')
+      ? behaviourChangeNote(
+          at,
+          'The NAT rules of this host cannot be read. Import as root, or pass --iptables.',
+        )
       : infoNote(
           at,
           'This host runs the configuration, so its sysctls, NAT rules and sockets were read too.',
@@ -85,7 +88,7 @@ function noteMovedClients({ at, persistence, deletesFailedServers, servers }: Ta
     return [];
   const message =
     'Directors send the persistent clients of a failed server to another. Today they stay with it, unless the host has expire_quiescent_template=1.';
-  return [changedNote(at, message)];
+  return [behaviourChangeNote(at, message)];
 }
 
 function toHex(value: number, digits: number): string {
@@ -124,7 +127,7 @@ function noteNatRules({ name, text }: SourceFile, { services }: LvsTable): reado
       );
     });
     const message = `This rule takes packets for a service of ${ip} before IPVS. A director sends them to IPVS instead.`;
-    return isServed ? changedNote(at, message) : [];
+    return isServed ? behaviourChangeNote(at, message) : [];
   });
 }
 

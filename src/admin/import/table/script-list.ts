@@ -35,6 +35,7 @@ export class ScriptList {
     this.#target = target;
   }
 
+  /** Adds a script to the director's `scripts`, unless it cannot be imported, or an equal one is already there. */
   declare({ at, ...script }: SourceScript, preferredName?: string): ScriptDeclaration {
     const { command } = script;
     const [program = '', ...args] = command;

@@ -2,7 +2,7 @@
 import { schedulerTraits, type Persistence, type SchedulerFlag, type SchedulerName } from '#api';
 import { ipFamily, ipToBigInt, tryParseIpAddress, type IpAddress, type IpFamily } from '#base';
 import type { SourceFiles, DeepPartial } from '../importer.ts';
-import { droppedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
+import { notImportedNote, quote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import { portNames } from './names.ts';
 
 /** @throws LvsError LVS_IMPORT_INVALID */
@@ -62,10 +62,13 @@ export function readNetmask(word: string, family: IpFamily, at: SourceLocation):
   return { ipv4PrefixLength: prefixBits.length };
 }
 
-/** A scheduler that is not part of Linux becomes wlc. */
+/**
+ * Reads the name of a scheduler. One that is not part of Linux becomes wlc, and `notes` gets a message for the user
+ * that the setting was dropped.
+ */
 export function readScheduler(word: string, at: SourceLocation, notes: Note[]): SchedulerName {
   if (schedulerTraits(word) !== undefined) return word as SchedulerName;
-  notes.push(droppedNote(at, `The scheduler ${quote(word)} is unknown, so the service uses wlc.`));
+  notes.push(notImportedNote(at, `The scheduler ${quote(word)} is unknown, so the service uses wlc.`));
   return 'wlc';
 }
 
@@ -81,7 +84,7 @@ export function readSchedulerFlags(
       throw sourceError(at, `${quote(word)} is not a scheduler flag such as sh-port or mh-fallback`);
     if ((scheduler === 'sh' || scheduler === 'mh') && word !== 'flag-3')
       return [`${scheduler}-${/-(?:1|fallback)$/.test(word) ? 'fallback' : 'port'}`];
-    notes.push(droppedNote(at, `The flag ${word}, which has no effect with ${scheduler}.`));
+    notes.push(notImportedNote(at, `The flag ${word}, which has no effect with ${scheduler}.`));
     return [];
   });
   return [...new Set(flags)];
@@ -121,7 +124,7 @@ export class NameResolver {
       .find((candidate) => ipFamily(candidate) === family);
     notes.push(
       ip === undefined
-        ? droppedNote(
+        ? notImportedNote(
             at,
             `The entry for ${quote(word)}, a name that is not in /etc/hosts. Write its IP address.`,
           )

@@ -1,4 +1,6 @@
-/** The small pictures of the history in a row. They share one time axis, which ends now. */
+/**
+ * The sparklines and state timelines that show the history of a table row. They share one time axis, which ends now.
+ */
 import { h, type ComponentChildren } from 'preact';
 import type { Series, ServerHistory, ServerState, View } from '../view.ts';
 import { toneOf } from './elements.ts';
