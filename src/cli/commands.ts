@@ -41,6 +41,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandEntry[]>> = 
     {
       name: 'status',
       summary: 'Show problems, directors, pools and services.',
+      // `isForPlugin` means that the help of the kubectl plugin, `kubectl lvs`, lists the command.
       isForPlugin: true,
       load: async () => (await import('./commands/command-status.ts')).statusCommand,
     },

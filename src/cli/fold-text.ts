@@ -3,12 +3,12 @@ export const pageWidth = 100;
 
 /**
  * Wraps text between words.
- * @param first precedes the text; the following lines are indented by its length.
+ * @param prefix precedes the text; the following lines are indented by its length.
  */
-export function foldText(text: string, first = '', width = pageWidth): string {
-  const indent = ' '.repeat(first.length);
+export function foldText(text: string, prefix = '', width = pageWidth): string {
+  const indent = ' '.repeat(prefix.length);
   const lines: string[] = [];
-  let line = first;
+  let line = prefix;
   let isLineStart = true;
   for (const word of text.split(/\s+/)) {
     if (!isLineStart && line.length + 1 + word.length > width) {

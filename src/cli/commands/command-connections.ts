@@ -11,7 +11,7 @@ import { requireString, UsageError, type Command, type CommandInput } from '../c
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { parseSubject } from '../flags/subject.ts';
 import { viewFlags } from '../flags/view-flags.ts';
-import { formatDuration, table, wrap } from '../format/screen.ts';
+import { formatDuration, formatWideTable, wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
 
 export const connectionsCommand: Command = {
@@ -140,6 +140,7 @@ function formatConnections({ connections, gaps }: ConnectionList, isCluster: boo
     ]
       .slice(0, head.length)
       .map((cell) => printable(cell ?? '-'));
-  const found = connections.length === 0 ? 'No connection was found.' : table(head, connections.map(rowOf));
+  const found =
+    connections.length === 0 ? 'No connection was found.' : formatWideTable(head, connections.map(rowOf));
   return [found, ...gaps.map(({ message }) => wrap(message, 'Partial  '))].join('\n');
 }

@@ -13,6 +13,7 @@ import { askConnections, askStats } from '../process/ask-stats.ts';
 import { untilOutputCloses } from '../process/output-closed.ts';
 import { kindOf, splitSubject } from '../flags/subject.ts';
 
+/** For each value of `--detail`, the level of detail that is requested from the director. */
 const details: Readonly<Record<string, StatsQuery['detail']>> = {
   director: 'Statuses',
   services: 'Services',

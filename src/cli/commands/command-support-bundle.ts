@@ -73,6 +73,8 @@ async function collect(input: CommandInput, io: CommandIo): Promise<Bundle> {
     }));
     await bundle.add('overview.json', () => source.read({ namespace, detail: 'RealServers' }));
     if (target.kind === 'host') {
+      // The paths that the distribution package uses. They apply if neither a flag (`named`) nor the running director
+      // gives one.
       const packaged = { config: findPackagedPath('config'), manifests: findPackagedPath('manifests') };
       await collectHost(bundle, target.stateDirectory, { named: input.strings, packaged });
     } else {

@@ -20,7 +20,7 @@ import {
   type LeaderPod,
 } from './weights-subject.ts';
 import { ipOf } from '#overview';
-import { inNamespace } from '../flags/find-namespace.ts';
+import { withResolvedNamespace } from '../flags/find-namespace.ts';
 import { kindOf, parseSubject, type CommandSubject } from '../flags/subject.ts';
 import { chooseCluster, readNamespace } from '../flags/view-flags.ts';
 
@@ -212,8 +212,10 @@ async function explainFromStatuses(
   );
   const { connection } = target;
   try {
-    const { virtualService, realServers } = await inNamespace(subject, { target, io }, (namespace) =>
-      readWeightsSubject(connection.client, { ...subject, namespace }),
+    const { virtualService, realServers } = await withResolvedNamespace(
+      subject,
+      { target, io },
+      (namespace) => readWeightsSubject(connection.client, { ...subject, namespace }),
     );
     const { metadata, spec } = virtualService;
     const query = { namespace: metadata.namespace, name: metadata.name, addresses };

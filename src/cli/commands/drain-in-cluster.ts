@@ -13,7 +13,7 @@ import {
 } from '#cluster';
 import type { KubeObject, ResourceType } from '#kube';
 import type { CommandIo } from '../command.ts';
-import { inNamespace } from '../flags/find-namespace.ts';
+import { withResolvedNamespace } from '../flags/find-namespace.ts';
 import type { CommandSubject } from '../flags/subject.ts';
 import type { ClusterTarget } from '../flags/view-flags.ts';
 import { awaitDrained, readDirectorDrain } from './await-drained.ts';
@@ -71,6 +71,7 @@ async function drainDirector(
   io.out(
     `Director ${name} ${isDrain ? 'drains: it takes no new connections' : 'takes new connections again'}.\n`,
   );
+  // `ownHostNote` tells the user that a drained director also refuses the connections of its own host to VIPs.
   if (isDrain) io.out((await noteNodeAddresses(connection, name).catch(() => '')) + ownHostNote);
   if (signal === undefined) return 0;
   const directorDrain = { connection, name, generation: Number(metadata['generation']), signal };
@@ -95,8 +96,10 @@ async function patchSubject(subject: CommandSubject, drain: ClusterDrain): Promi
   }
   if (kind === 'Server') {
     const ip = parseServerAddress(name);
-    // `inNamespace` tries the namespace that the command line means, and may fall back to `default`.
-    const changed = await inNamespace(subject, drain, (namespace) => patchAddress(ip, namespace, drain));
+    // `withResolvedNamespace` tries the namespace that the command line means, and may fall back to `default`.
+    const changed = await withResolvedNamespace(subject, drain, (namespace) =>
+      patchAddress(ip, namespace, drain),
+    );
     if (changed !== undefined) return changed;
     const message = `No RealServer or pod of namespace ${target.namespace ?? 'default'} has the address ${ip}.`;
     throw new LvsError('LVS_CONFIG_INVALID', message, { hint: 'Name its namespace with -n.' });
@@ -105,7 +108,7 @@ async function patchSubject(subject: CommandSubject, drain: ClusterDrain): Promi
     kind === 'Pod'
       ? [podType, annotationPatch(drain)]
       : [realServerType, { spec: { state: isDrain ? 'Drained' : 'Enabled' } }];
-  const changed = await inNamespace(subject, drain, async (namespace) => {
+  const changed = await withResolvedNamespace(subject, drain, async (namespace) => {
     await client.mergePatch(type, { namespace, name }, patch, { fieldManager });
     return { kind, namespace, name };
   });

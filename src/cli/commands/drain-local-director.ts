@@ -48,6 +48,7 @@ export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
         ? 'This director takes new connections again.\n'
         : 'This director drains: it takes no new connections.\n',
     );
+    // This note says that a drained director also refuses the connections of its own host to VIPs.
     if (maintenance !== null) io.out(ownHostNote);
     if (maintenance !== null && !hasSuccessor) io.err(noSuccessorWarning);
     if (waitSignal !== undefined) await awaitLastConnection(drain, waitSignal);

@@ -42,8 +42,8 @@ export async function warnBeforeDrain(
   const others = directors.filter((other) => other !== director && canServe(other));
   if (others.length === 0) return noSuccessorWarning;
   const alreadyUnserved = listUnserved(director);
-  const [ownExcluded = [], first = [], ...rest] = [director, ...others].map(listExcludedVips);
-  const excludedWarnings = first
+  const [ownExcluded = [], firstOtherExcluded = [], ...rest] = [director, ...others].map(listExcludedVips);
+  const excludedWarnings = firstOtherExcluded
     .filter((ip) => !ownExcluded.includes(ip) && rest.every((list) => list.includes(ip)))
     .map(
       (ip) => `Warning: allowedNodes lets no other working director take ${ip}, so its clients will fail.\n`,
@@ -77,6 +77,7 @@ export async function noteNodeAddresses({ client }: ClusterConnection, name: str
 
 /** The objects that a director rejects or has no working server for, with the reasons. */
 function listUnserved({ status }: KubeObject): ReadonlyMap<string, string> {
+  // `refused` lists the objects that the director has rejected.
   const { refused, failingServices } = readDirectorStatus({
     status: status as Readonly<Record<string, unknown>>,
   });

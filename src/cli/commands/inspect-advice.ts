@@ -5,8 +5,8 @@ import type { Overview, OverviewSource, ReportedProblem, ServiceOverview } from 
 const maxServices = 200;
 
 /**
- * Warns if other ports or VIPs lead to the same NAT server as this service. Directors do not report that, because it is
- * common.
+ * Warns if other ports or VIPs lead to the same NAT server as this service, because IPVS can then confuse their
+ * responses. Directors do not report such a set-up, because it is common.
  */
 export async function warnOfSharedServers(
   service: ServiceOverview,

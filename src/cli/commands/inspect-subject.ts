@@ -138,8 +138,8 @@ function describeHostRoute(route: RouteOverview, services: readonly ServiceOverv
 }
 
 /**
- * On a standalone host there are no Gateway objects. The listeners of a Gateway are the ports of the VirtualService of
- * the same name.
+ * On a standalone host, a Gateway has no entry of its own in the overview. Its listeners are shown with the
+ * VirtualService of the same name.
  */
 function findHostGateway(overview: Overview, ref: ObjectRef): ServiceOverview | undefined {
   if (overview.source.kind !== 'Host' || ref.kind !== 'Gateway') return undefined;

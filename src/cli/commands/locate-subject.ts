@@ -2,7 +2,7 @@
 import { nearestWord } from '#api';
 import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '#overview';
 import { UsageError, type CommandIo } from '../command.ts';
-import { inNamespace } from '../flags/find-namespace.ts';
+import { withResolvedNamespace } from '../flags/find-namespace.ts';
 import { kindWords, type CommandSubject } from '../flags/subject.ts';
 import type { OpenedSource } from '../overview/open-source.ts';
 import { findSubject, listGatewayAttachments } from './inspect-subject.ts';
@@ -25,14 +25,17 @@ export async function locateSubject(
       namespace,
       // The status file of a host lists only its first services, so a host is asked for more than the statuses.
       detail: serverKinds.has(kind) ? 'RealServers' : target.kind === 'host' ? 'Services' : 'Statuses',
+      // Routes, Ingresses and ListenerSets attach to a Gateway, and are asked for by name.
       ...(isAttachedKind(kind) && { focus: { kind, name, ...(namespace && { namespace }) } }),
     });
     return chooseOne(listMatches(overview, { ...subject, namespace }));
   };
   const given = { ...subject, namespace: subject.namespace ?? target.namespace ?? 'default' };
   if (target.isAllNamespaces && subject.namespace === undefined) return (await search(undefined)) ?? given;
+  // A namespace from the kubeconfig context always needs a search, because `withResolvedNamespace` may fall back on
+  // `default`.
   if (kind !== anyService && !serverKinds.has(kind) && target.isContextNamespace !== true) return given;
-  const found = await inNamespace(subject, { target, io }, search);
+  const found = await withResolvedNamespace(subject, { target, io }, search);
   if (found === undefined && kind === anyService) rejectMisspeltKind(subject);
   return found ?? given;
 }

@@ -39,6 +39,7 @@ export interface DirectorStartup {
    * with the same origin restores.
    */
   readonly origin: string;
+  /** The outcome of restoring the last IPVS table after a reboot. */
   readonly restored: RestoredTable;
   /** Resolves with the signal that stops the process. */
   readonly stopped: Promise<string>;

@@ -15,7 +15,9 @@ import { ageOfStatus, isRunning } from '../overview/status-age.ts';
 import { systemClock } from '../system-clock.ts';
 
 interface Output {
-  /** The schema version of the JSON output, or undefined for text. */
+  /**
+   * The schema version of the JSON output, or undefined for text. Version 1 is the status file, and 2 is the overview.
+   */
   readonly json: 1 | 2 | undefined;
   readonly isWide: boolean;
 }

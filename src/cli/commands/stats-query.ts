@@ -38,8 +38,8 @@ async function* describeSwitch(
   running: Pick<RunningSwitch, 'describe'>,
   query: StatsQuery,
 ): AsyncIterable<string> {
-  // Only the listeners of the Gateways in `query.focus` are described with their servers, unless all real servers are
-  // asked for.
+  // A listener has a name such as `Gateway shop/site port 80`. Only the listeners of the Gateways that the query names
+  // (`focus`) are described with their servers, unless all real servers are asked for.
   const listeners = await running.describe(
     (name) => query.detail === 'RealServers' || query.focus.includes(name.split(' ')[1] ?? ''),
   );

@@ -26,8 +26,8 @@ function withRuntime(configuration: DirectorConfiguration): TrialOptions {
 }
 
 /**
- * Returns a note for each problem that would keep this host from serving the result, if it is one of the directors or
- * serves the source.
+ * Returns a note for the user about each problem that would keep this host from serving the imported manifests. It
+ * checks only if this host is one of the directors, or serves the imported configuration now (`isServedHere`).
  * @param folder where director.yaml will be
  */
 export async function tryImport(
@@ -74,6 +74,7 @@ function findExistingAncestor(path: string): string {
   return existsSync(path) ? path : findExistingAncestor(dirname(path));
 }
 
+/** The service for which `init` has written a manifest. */
 export interface WrittenService {
   readonly service: FirstService;
   readonly file: string;

@@ -6,7 +6,7 @@ import { findControllerNamespace } from '#cluster-overview';
 import { virtualServiceNameOf } from '#controller';
 import type { CommandSubject } from '../flags/subject.ts';
 
-/** A VirtualService and its RealServers. */
+/** What `weights explain` shows: a VirtualService and its RealServers. */
 export interface WeightsSubject {
   readonly virtualService: VirtualServiceResource;
   readonly realServers: readonly RealServerResource[];
@@ -36,6 +36,9 @@ export async function readWeightsSubject(
   return { virtualService, realServers };
 }
 
+/**
+ * Returns the name of the VirtualService that a command's argument stands for, which may be a Gateway or a RealServer.
+ */
 async function findVirtualService(
   client: KubeClient,
   { kind, namespace, name = '' }: CommandSubject,

@@ -10,7 +10,7 @@ import type { ViewTarget } from './view-flags.ts';
  * because scripts rely on that.
  * @param attempt throws LVS_KUBE_NOT_FOUND or returns undefined, without any effect, if the object is not there
  */
-export async function inNamespace<T>(
+export async function withResolvedNamespace<T>(
   subject: CommandSubject,
   {
     target,

@@ -123,6 +123,7 @@ function findAddressProblem(
   if ([...ownAddresses.map(({ ip }) => ip), ...directors].includes(vip.ip))
     return `${vip.ip} is the address of a director; the VIP must be an unused address, which the director adds`;
   const used = [vip, ...servers].map(({ ip }): string => ip).concat(directors);
+  // `endsOfSubnet` lists the addresses that no host can have, such as the broadcast address, each with a description.
   const subnetBoundary = ownAddresses
     .flatMap(({ subnet }) => endsOfSubnet(subnet))
     .find(([ip]) => used.includes(ip));

@@ -20,6 +20,7 @@ export const viewFlags: readonly Flag[] = [
     ...stateDirFlag,
     description:
       'State directory of a director on this host. Without this flag, it is used only if it has a status file.',
+    // The command applies the default itself, because it must know whether the flag was given.
     isDefaultDeferred: true,
   },
   {

@@ -213,10 +213,10 @@ function ageOf(instant: string, { overview }: InspectView): string {
 
 function limitList<Item>(
   items: readonly Item[],
-  list: keyof typeof maxEntries,
+  listName: keyof typeof maxEntries,
   { isFull }: InspectView,
 ): { readonly shown: readonly Item[]; readonly rest: string } {
-  const { shown, leftOutCount } = cutList(items, isFull ? Infinity : maxEntries[list]);
+  const { shown, leftOutCount } = cutList(items, isFull ? Infinity : maxEntries[listName]);
   return { shown, rest: leftOutCount === 0 ? '' : `\n  … and ${leftOutCount} more; --full lists all` };
 }
 

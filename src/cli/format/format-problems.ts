@@ -1,7 +1,8 @@
 import { formatOmitted, CappedProblemList, type SeverityCounts, type Severity } from '#manifests';
 
 /**
- * Returns a line for each of the first problems, and one that counts the rest.
+ * Returns a line for each of the first problems of each file, and one that counts the rest. A problem with
+ * `isAlwaysListed` is exempt from that limit.
  * @param omitted how many problems of each severity the caller has already left out
  */
 export function formatProblems(

@@ -53,6 +53,7 @@ function isFailure({ reason }: MissingData): boolean {
 
 function formatHeadline({ source, services, gaps }: Overview, groups: readonly ProblemGroup[]): string {
   const scope = source.namespace === undefined ? 'all namespaces' : `namespace ${source.namespace}`;
+  // A service that is deleted, or belongs to another controller, is not counted.
   const ourServices = services.filter(isMeantToServe);
   const serving = ourServices.filter(({ state }) => state === 'Ready' || state === 'Degraded');
   const counts = [...Map.groupBy(groups, ({ severity }) => severity)].map(([severity, { length }]) =>
@@ -77,6 +78,7 @@ function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limi
   const rest = byMessage.slice(limits.messages).flatMap(([, sameMessage]) => sameMessage);
   if (rest.length > 0)
     lines.push(wrap(`Likewise ${formatShortList(subjectsOf(rest), limits.names)}.`, '  - '));
+  // The `effects` of a group are other problems that result from its own.
   for (const [effect, sameReason] of Map.groupBy(effects, (problem) => problem.reason))
     lines.push(wrap(`${effect} for ${formatShortList(subjectsOf(sameReason), limits.names)}.`, '  Effect: '));
   for (const remedy of new Set(problems.flatMap((problem) => problem.remedy ?? [])))

@@ -1,6 +1,6 @@
 import { formatCount } from '#base';
 import type { SwitchReport } from '#switch';
-import { formatDuration, table } from './screen.ts';
+import { formatDuration, formatWideTable } from './screen.ts';
 
 /**
  * The report is the status file of the L7 switch (HAProxy). Its process writes one every 10 seconds, and it is stale
@@ -42,7 +42,7 @@ export function formatSwitchStatus(report: SwitchReport, isRunning: boolean, now
 
 function formatListeners({ listeners }: SwitchReport): string {
   if (listeners.length === 0) return 'No listeners.';
-  return table(
+  return formatWideTable(
     ['LISTENER', 'ADDRESSES', 'CONNECTIONS', 'REFUSED', 'ANSWERS', '4XX', '5XX'],
     listeners.map(({ name, binds, openConnections, refusedConnections, answers: responses }) => [
       name,
@@ -58,7 +58,7 @@ function formatListeners({ listeners }: SwitchReport): string {
 
 function formatBackends({ backends }: SwitchReport): string {
   if (backends.length === 0) return '';
-  return table(
+  return formatWideTable(
     ['BACKEND', 'REAL SERVERS', 'OPEN REQUESTS', 'ANSWERS', '5XX', 'ERRORS', 'RESPONSE'],
     backends.map(({ name, realServers, openRequests, answers: responses, errors, responseMs }) => [
       name,
@@ -82,12 +82,12 @@ function formatWeights({ backends }: SwitchReport): string {
       weight === 0 ? 'terminating, keeps its sessions' : `${Math.round((100 * weight) / totalWeight)} %`,
     ]);
   });
-  return rows.length === 0 ? '' : table(['REAL SERVER', 'BACKEND', 'SHARE'], rows);
+  return rows.length === 0 ? '' : formatWideTable(['REAL SERVER', 'BACKEND', 'SHARE'], rows);
 }
 
 function formatCertificates({ certificates }: SwitchReport, nowMs: number): string {
   if (certificates.length === 0) return '';
-  return table(
+  return formatWideTable(
     ['CERTIFICATE', 'EXPIRES IN'],
     certificates.map(({ secret, expiresAt }) => {
       const leftMs = Date.parse(expiresAt) - nowMs;

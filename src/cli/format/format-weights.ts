@@ -10,7 +10,7 @@ import { objectKey } from '#base';
 import type { ExplainedServer, WeightsExplanation } from '#weight-pools';
 import { weightReasons } from '#weight';
 import { foldText, pageWidth } from '../fold-text.ts';
-import { table } from './screen.ts';
+import { formatWideTable } from './screen.ts';
 
 /**
  * Formats the output of `weights explain` for one VirtualService: the measurements, the steps of the computation, and
@@ -56,7 +56,7 @@ export function formatStatic(
   const head = foldText(
     `VirtualService ${objectKey(metadata)}, scheduler ${spec.scheduler}: ${why}. Each endpoint has the weight of its RealServer. "lvs-operator weights explain" without a name says which policy fits.`,
   );
-  return `${head}\n\n${rows.length === 0 ? 'No real servers.' : table(['REAL SERVER', 'WEIGHT', 'ENDPOINTS READY'], rows)}\n`;
+  return `${head}\n\n${rows.length === 0 ? 'No real servers.' : formatWideTable(['REAL SERVER', 'WEIGHT', 'ENDPOINTS READY'], rows)}\n`;
 }
 
 /**
@@ -139,7 +139,7 @@ type Row = Pick<ExplainedServer, 'address' | 'reason'> & {
 /** Omits the pod names if they make the table too wide. */
 function formatTable(servers: readonly Row[]): string {
   const rows = (hasPods: boolean): string =>
-    table(
+    formatWideTable(
       ['REAL SERVER', ...(hasPods ? ['POD'] : []), 'CONFIGURED', 'ADVISED', 'EFFECTIVE', 'REASON'],
       servers.map(({ address, podName = '-', configuredWeight, advisedWeight, effectiveWeight, reason }) => [
         address,

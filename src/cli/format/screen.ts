@@ -5,8 +5,8 @@ import { foldText } from '../fold-text.ts';
 const width = 80;
 
 /** Wraps between words. A word that is longer than a line, such as a path, stays whole so that it can be copied. */
-export function wrap(text: string, first = ''): string {
-  return foldText(printable(text).trim(), first, width);
+export function wrap(text: string, firstLinePrefix = ''): string {
+  return foldText(printable(text).trim(), firstLinePrefix, width);
 }
 
 /**
@@ -21,7 +21,11 @@ export function cutList<Item>(
   return { shown, leftOutCount: items.length - shown.length };
 }
 
-/** Formats a number in at most five characters, such as `9999`, `12.3k` and `120M`. */
+/**
+ * Formats a number in at most five characters, such as `9999`, `12.3k` and `120M`.
+ * @param beforeUnit a separator between the digits and the SI prefix, for a caller that appends a unit: `12.3 k`
+ * becomes `12.3 kbit/s`
+ */
 export function formatAmount(value: number, beforeUnit = ''): string {
   if (value < (beforeUnit === '' ? 10_000 : 1000)) return `${value}${beforeUnit}`;
   let [scaled, step] = [value / 1000, 0];
@@ -102,7 +106,7 @@ export function formatDuration(ms: number): string {
 }
 
 /** Aligns the columns of a table that may be wider than the screen. */
-export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatWideTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const widths = head.map((title, column) =>
     Math.max(title.length, ...rows.map((row) => row[column]?.length ?? 0)),
   );

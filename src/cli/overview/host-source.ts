@@ -181,6 +181,7 @@ function readStatusFile(stateDirectory: string): OverviewParts | undefined {
   return markStale(parts, cause, formatTime(writtenMs));
 }
 
+/** Returns a gap for each list that the status file has cut short. */
 function findTruncated({
   counts,
   virtualServices,

@@ -78,7 +78,8 @@ export async function withSwitch(
       ...overview.problems,
       ...problems,
       ...evaluatedServices.flatMap(listFailing),
-      // The director reads the same files, and reports their syntax errors too.
+      // `causes` are the problems of the report, split into fields. The director reads the same files and reports their
+      // syntax errors too, so problems at a location that the overview already has are left out.
       ...(report.causes ?? report.problems.map(parseLegacyProblem))
         .map((cause) => describeProblem(cause, evaluatedServices))
         .filter(

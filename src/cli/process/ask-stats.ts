@@ -1,7 +1,7 @@
 import type { MissingData, StatsQuery } from '#overview';
 import { askControlSocket, controlSocketFile } from './control-socket.ts';
 
-/** The JSON text of a process's live figures, or why there is none. `cause` is the end of a sentence. */
+/** The JSON text of a process's live figures (`line`), or why there is none. `cause` is the end of a sentence. */
 export type StatsResponse =
   { readonly line: string } | { readonly reason: MissingData['reason']; readonly cause: string };
 
@@ -32,13 +32,13 @@ export function askConnections(
 async function ask(folder: string, request: string, onPart?: (part: string) => void): Promise<StatsResponse> {
   const file = controlSocketFile(folder);
   let isFigures = false;
-  const take = (text: string): boolean => {
+  const consumePart = (text: string): boolean => {
     isFigures ||= text.startsWith('{"schemaVersion":');
     if (isFigures) onPart?.(text);
     return isFigures && onPart !== undefined;
   };
   try {
-    const line = await askControlSocket(file, request, take);
+    const line = await askControlSocket(file, request, consumePart);
     if (isFigures) return { line };
     const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
     // A release without `stats` responds that its version does not support the request. No other problem has that word.

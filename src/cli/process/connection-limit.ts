@@ -33,7 +33,8 @@ export function findLowFileLimit(
  * Divides the hard limit of open files. Of the descriptors that the connections do not need, HAProxy gets at most half
  * as extra files. The rest stays free for the sockets of many listeners.
  * @param maxConnections undefined if HAProxy takes as many as the limit allows
- * @returns the connections to expect, and the file descriptors that HAProxy gets beyond two for each connection
+ * @returns how many connections HAProxy can hold at once (an estimate without `maxConnections`), and the file
+ * descriptors that it gets beyond two for each connection
  */
 export function divideFileLimit(
   maxConnections: number | undefined,

@@ -1,6 +1,8 @@
 import type { CommandIo } from '../command.ts';
 
-/** Prints decoded netlink messages if NETLINK_DEBUG=1 is set. Undefined otherwise. */
+/**
+ * Returns a function that prints decoded netlink messages if NETLINK_DEBUG is set and is not 0. Undefined otherwise.
+ */
 export function netlinkDebugSink(io: CommandIo): ((line: string) => void) | undefined {
   const value = io.env['NETLINK_DEBUG'];
   if (value === undefined || value === '' || value === '0') return undefined;
