@@ -117,7 +117,6 @@ export class TrackedReads {
     for (const update of this.#polls) update();
   }
 
-  /** Stops following the stores. */
   close(): void {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
   }

@@ -5,9 +5,9 @@
  * append fields.
  *
  * ```
- * challenge "LQ", nonce (12 bytes)
- * response "LR", nonce (12), whether it has a key (1), length of its address (1), its address,
- * number of sync sources (1), sync sources (4 each)
+ * challenge  "LQ", nonce (12 bytes)
+ * response   "LR", nonce (12), whether it has a key (1), length of its address (1), its address,
+ *            number of sync sources (1), sync sources (4 each)
  * ```
  */
 import { ipFromBytes, ipToBytes, type IpAddress } from '#base';

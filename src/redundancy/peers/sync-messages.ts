@@ -7,8 +7,8 @@ import { messageTags } from './message-kinds.ts';
  * carry SNAT state. Numbers are big-endian.
  *
  * ```
- * header "LV", version (1 byte), sync ID (1), session (4)
- * entry address length (1), client, VIP, real server, their three ports (2 each), source port (2)
+ * header  "LV", version (1 byte), sync ID (1), session (4)
+ * entry   address length (1), client, VIP, real server, their three ports (2 each), source port (2)
  * ```
  */
 export interface SyncMessage {

@@ -9,11 +9,11 @@ import type { Change, ChangeReason } from '../types.ts';
  * 2. `newServices`, each with its real servers. No client reaches them before steps 5 and 7.
  * 3. `serviceEdits`: the fallback flag of `mh` and `sh` is turned on before any server gets weight 0.
  * 4. `realServers` are added and get higher weights before others get lower ones, so that some server can always
- * respond.
+ *    respond.
  * 5. `packetRules`: iptables rules open a port, or set a firewall mark, when its service is complete. Then conntrack is
- * turned on, if DR or TUN ports need rules for it.
+ *    turned on, if DR or TUN ports need rules for it.
  * 6. `afterRules`: servers get a forwarding method that their service has not had, and a node's own address gets its
- * new services. Both need the rules of step 5.
+ *    new services. Both need the rules of step 5.
  * 7. `bindVips`: an address is bound when its iptables rules exist.
  * 8. `quiesced`: servers get weight 0.
  * 9. `deletedServers`: their drain has ended.

@@ -26,7 +26,7 @@ import { splitByPort } from './port-tree.ts';
  *
  * ```
  * LVS-GUARD ── 192.0.2.0/29 ──▶ LVS-GUARD-<digest> ── 192.0.2.1/32 ──▶ LVS-GUARD-<digest>1 (the VIP's rules)
- * LVS-GUARD ── 192.0.2.8/29 ──▶ …
+ *           └─ 192.0.2.8/29 ──▶ …
  * ```
  *
  * A chain is named after its prefix, so a new address renames no chain but those of its siblings. Siblings that are

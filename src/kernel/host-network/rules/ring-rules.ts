@@ -34,8 +34,8 @@ import { iptablesChains } from '../own-chains.ts';
  *
  * ```
  * client ──► director 1 ──► director 2 ──► director 3 ──► real server
- * ▲ ┆ if none knows it
- * └┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┘
+ *                ▲                             ┆ if none knows it
+ *                └┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┄┘
  * ```
  *
  * Connections are recorded in sets, because no rule can ask IPVS, and conntrack does not know DR or TUN connections.
