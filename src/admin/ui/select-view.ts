@@ -170,6 +170,7 @@ function viewService(
   return {
     ...service,
     id,
+    // How directors know that the service serves clients: from real traffic, or from a probe through the VIP.
     proof: describeServingProof(service),
     history: readTrafficHistory(history, id),
     // Within a page, a row keeps its place when its state changes.

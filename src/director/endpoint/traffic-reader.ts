@@ -18,7 +18,7 @@ export interface ServiceTraffic {
 }
 
 export interface TrafficSnapshot {
-  /** Changes whenever the counters may have been reset to 0. */
+  /** A random ID of this process. When it changes, all counters may have been reset to 0. */
   readonly bootId: string;
   readonly wallMs: number;
   readonly monotonicMs: number;

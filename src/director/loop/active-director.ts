@@ -109,7 +109,7 @@ export interface ActiveDirector extends DirectorReadings {
   start(): Promise<void>;
   /** Requests a reconcile as soon as possible. */
   wake(): void;
-  /** Writes the status again, because the result of `describeStandalone` has changed. */
+  /** Writes the status again, because the part that only a director without a cluster has (`describeStandalone`) has changed. */
   refreshStatus(): void;
   /** Schedulers that the kernel has or can load. Loading takes tens of milliseconds each, the first time. */
   listSchedulers(): readonly string[];
@@ -133,6 +133,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
   const peers = openPeers(options);
   const host = openHost({ ...options, peers, queuesResets: true });
   try {
+    // Removes what an earlier process with `failover` has left, because this director now binds the VIPs itself.
     if (configuration.failover === undefined) host.endFailover(options, 'Director');
     const kernel = host.readKernelFacts();
     logger.info('director starts', { version, kernel: kernel.release, ipvs: kernel.ipvsVersion });
@@ -337,6 +338,7 @@ function openStatus(
     kernel,
     clock,
     write: (status) => statusFile.write(status),
+    // Touches the file, so that an unchanged status does not look stale.
     confirm: () => statusFile.confirm(),
     reconcileSeconds: configuration.driftCheckSeconds,
     explainWeights: (key) => weights()?.explain(key),

@@ -163,7 +163,7 @@ export class ManifestSource implements DesiredSource {
     return groupResources(objects.values(), broken.values());
   }
 
-  /** Logs each problem once, and logs when the last one is resolved. */
+  /** Logs each problem once, and logs when the last error is resolved. */
   #report(problems: readonly FolderProblem[]): void {
     const problemKeys = new Set(problems.map((problem) => `${problem.where} ${problem.message}`));
     for (const { where, object, severity, reason, message } of problems) {

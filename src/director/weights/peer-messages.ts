@@ -8,6 +8,7 @@ import { messageTags } from '#peers';
 import { weightReasons, type WeightBasis } from '#weight';
 import type { CountersDocument as OwnCounters } from '../endpoint/counters-page.ts';
 
+/** If `isFromLoad` is false, the sender does not follow the load at present, and `reason` says why. */
 export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason'> {
   /** `namespace/name` */
   readonly virtualService: string;

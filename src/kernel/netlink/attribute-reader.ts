@@ -9,7 +9,7 @@ const textDecoder = new TextDecoder('utf-8');
  * attribute. They require the exact length of their type, and name the attribute in the error. Callers skip unknown
  * attributes by not reading them; a malformed one is an error.
  *
- * Views share the receive buffer: copy what must outlive the callback.
+ * Returned byte views share the socket's receive buffer, which the next message overwrites. Copy those that you keep.
  *
  * @throws LvsError LVS_NETLINK_TRUNCATED when a length field points outside the sequence,
  * LVS_NETLINK_MALFORMED when a getter meets a length that its type does not allow.

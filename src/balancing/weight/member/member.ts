@@ -34,7 +34,7 @@ export class PoolMember {
   currentShare: number | undefined;
   /** The weight that was advised last. */
   advisedWeight: number | undefined;
-  /** The weight that replaces `advisedWeight`, so that the server's group keeps its share. */
+  /** With `weightOf: Group`, it replaces `advisedWeight`, so that the servers of one RealServer keep their joint share. */
   weightInGroup: number | undefined;
   /** The fraction of its share that the server completed when it last had a backlog. */
   backoffFactor = 1;
@@ -56,7 +56,7 @@ export class PoolMember {
   claimedShare: number | undefined;
   /**
    * The share to use until there is a capacity estimate. It comes from the weights that the kernels had, or from the
-   * last estimate before the unit of work changed between completed connections and connection seconds.
+   * last estimate before the policy changed how it measures work: in completed connections or in connection seconds.
    */
   fallbackShare: number | undefined;
   /** Number of impossible readings. */
@@ -124,7 +124,7 @@ export interface WeightTrace {
   speed: number;
   /** The CPU cost of a connection according to its metric, as a multiple of the typical cost; at least 1. */
   cost: number;
-  /** The fraction of its CPU limit that counts. */
+  /** The fraction of its CPU limit that counts as capacity. It is below 1 if servers with high limits have proved slower. */
   usable: number;
   // The share that follows from the estimate, the start share and the failures.
   relative: number;
@@ -144,7 +144,7 @@ export interface WeightTrace {
   confirmed: number;
   /** The fraction of its requests or health checks that fail. */
   failing: number;
-  // The configured share with `base: Policy`, and otherwise 1.
+  /** The share of its configured weight, if the user wants that applied on top of the load (`base: Policy`). Otherwise 1. */
   factor: number;
   // The target share: the product of `relative` and all factors, within the two limits.
   wanted: number;

@@ -110,6 +110,8 @@ export class FamilyMirror {
         if (this.#setOwn(table, name, chains.get(name))) this.#overwritten[table].add(name);
     }
     if (!movesJumps(want, have)) return;
+    // `extraJumpPlaces` says where the last reading found our additional jumps before a firewall's rules, and the write
+    // may have moved them.
     this.#jumps = new Map(
       [...want].map(([name, table]) => [name, { ...have.get(name), extraJumpPlaces: undefined, ...table }]),
     );
@@ -176,8 +178,8 @@ export class FamilyMirror {
   *#store(table: TableName, names: readonly string[], chains: SavedChains): CommandSteps<void> {
     for (const [index, name] of names.entries()) {
       if (index % chainsPerStep === chainsPerStep - 1) yield [];
-      // A gate is a chain of ours that returns some ports to a firewall, and accepts the rest. It depends on the
-      // foreign rules, and so is stored and checked with them.
+      // A gate is a chain of ours that lets clients pass a firewall's final denial, except on the ports for which that
+      // firewall chooses its clients. It depends on the foreign rules, and so is stored and checked with them.
       if (isOwn(name) && !isGate(name)) this.#storeOwn(table, copySubstring(name), chains.get(name));
       else this.#storeForeign(table, name, chains.get(name));
     }

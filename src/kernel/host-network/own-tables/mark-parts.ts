@@ -116,6 +116,7 @@ export function interceptedPart(interceptions: readonly Interception[]): TablePa
   const rules = active.map(({ mark, action }) => [
     ...(action === 'Serve' ? [] : isTcp),
     ...matchConntrack('state', ESTABLISHED),
+    // Copies the mark of the connection to each packet that its client sends.
     ...matchRequestsMarked(mark),
     ...setMark(mark),
   ]);
