@@ -77,13 +77,14 @@ suite('a host that claims an address which the director holds', () => {
     const vips = [network.vip4(9), network.vip6(9)];
     const isOurs = (ip: string): boolean => vips.includes(ip);
     link.bindVips(vips.map(bindingOf));
-    assert.equal(link.receiveAddressClaims(isOurs).size, 0);
+    assert.equal(link.receiveAddressAnnouncements(isOurs).size, 0);
     const rival = openLinkOn(network.client);
     try {
       rival.bindVips(vips.map(bindingOf));
       const heard = new Map<string, string>();
       await until('both claims are heard', () => {
-        for (const [ip, hardwareAddress] of link.receiveAddressClaims(isOurs)) heard.set(ip, hardwareAddress);
+        for (const [ip, hardwareAddress] of link.receiveAddressAnnouncements(isOurs))
+          heard.set(ip, hardwareAddress);
         return heard.size === 2;
       });
       const client = await hardwareAddressOf(network.client);

@@ -162,7 +162,7 @@ describe('the fingerprint of /proc/net/ip_vs', () => {
       const { connections, packetsIn, bytesOut } = stats() ?? assert.fail();
       return connections === 1n && packetsIn >= 3n && bytesOut > 100n;
     });
-    client.zero(key);
+    client.zeroCounters(key);
     assert.equal(stats()?.connections, 0n);
     assert.equal(fingerprint(), quiet);
   });

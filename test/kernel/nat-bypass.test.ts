@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { parseIpAddress } from '#base';
 import { emptyPacketRules, type PacketRules } from '#host-network';
-import { ServiceTable } from '../../src/kernel/host-network/own-tables/service-table.ts';
+import { NftablesServiceTable } from '../../src/kernel/host-network/own-tables/service-table.ts';
 import { NftablesClient } from '../../src/kernel/host-network/netfilter/nftables-client.ts';
 import { inNetns, loadLibc } from '#netlink';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
@@ -12,7 +12,7 @@ import { LabSockets } from '../lab/sockets.ts';
 
 const libc = loadLibc();
 const nftables = new NftablesClient({ libc });
-const bypass = new ServiceTable(nftables);
+const bypass = new NftablesServiceTable(nftables);
 const sockets = new LabSockets();
 let network: LabNetwork;
 

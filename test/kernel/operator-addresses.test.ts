@@ -77,13 +77,13 @@ it('a host that takes an address which is served is told of by its hardware addr
   await sleep(7000);
   const rival = openLinkOn(rig.network.client);
   try {
-    rival.receiveAddressClaims(() => true);
+    rival.receiveAddressAnnouncements(() => true);
     rival.bindVips(bindings);
     await until('the condition names it', async () =>
       /hardware address [0-9a-f:]{17}/.test((await conditionOf('web', 'AddressInUse'))?.message ?? ''),
     );
     await sleep(3000);
-    assert.equal(rival.receiveAddressClaims((ip) => ip === free).size, 0);
+    assert.equal(rival.receiveAddressAnnouncements((ip) => ip === free).size, 0);
     assert.equal((await conditionOf('web', 'Programmed'))?.status, 'True');
     await sleep(70_000);
     assert.ok(await conditionOf('web', 'AddressInUse'), 'that host still answers');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { after, before, suite, test } from 'node:test';
-import { asOpenConnection, encodeSyncMessage, readTableEntry } from '#ipvs';
+import { asOpenConnection, encodeSyncMessage, parseConnectionEntry } from '#ipvs';
 import type { LabDirector } from '../lab/director-process.ts';
 import type { LabHost } from '../lab/host.ts';
 import type { DirectorHost, LabNetwork } from '../lab/network.ts';
@@ -71,7 +71,7 @@ suite('directors trust only each other', () => {
       const socket = openSocket(from, 'IPv4');
       socket.setMulticastInterface(ip);
       socket.send(
-        encodeSyncMessage(syncId, [asOpenConnection(readTableEntry(line))], () => undefined),
+        encodeSyncMessage(syncId, [asOpenConnection(parseConnectionEntry(line))], () => undefined),
         8848,
         '224.0.0.81',
       );

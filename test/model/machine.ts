@@ -110,14 +110,14 @@ export class Machine {
       listProbeReplies: (bindings) => new Map(answer(bindings)),
       probeDuplicates: (bindings) =>
         answer(bindings).forEach(([{ vip }, holder]) => this.#claims.set(vip, holder)),
-      receiveAddressClaims: (isOurs) => {
+      receiveAddressAnnouncements: (isOurs) => {
         const claims = new Map([...this.#claims].filter(([ip]) => isOurs(ip)));
         this.#claims.clear();
         return claims;
       },
       routes: {
         ...fakeLink.routes,
-        listUnresolved: () =>
+        listUnresolvedNeighbours: () =>
           [...this.#unresolvedMs].flatMap(([ip, atMs]) => (clock.nowMs - atMs < resolutionMs ? ip : [])),
       },
     };
@@ -137,8 +137,8 @@ export class Machine {
       },
       netfilter: { ...fakeLink.netfilter, reread: () => Promise.resolve() },
       conntrack: {
-        assureAdverts: ignore,
-        listServed: () => Promise.resolve([]),
+        assureAdvertEntry: ignore,
+        listOpenNatConnections: () => Promise.resolve([]),
         deleteMarked: () => Promise.resolve(false),
       },
       observePacketRules: () => this.rules,

@@ -24,7 +24,7 @@ export function checkFirewall(
   const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
   const firewallAnalysis = inspectFirewalls(firewalls, {
     ...interfaces,
-    other: otherFirewalls,
+    otherBackendFirewalls: otherFirewalls,
     // Whether the director opens the ports of its services in the firewall.
     passesCatchAlls: configuration.firewall === 'Manage',
   });

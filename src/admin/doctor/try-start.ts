@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { previewManifests, type PreviewOptions } from '#director';
-import { findAdoptable, isAnnouncedOn } from '#host-network';
+import { findAdoptable, isAnnouncingDevice } from '#host-network';
 import { checkManifests } from './check-files.ts';
 import { checkIptables } from './check-iptables.ts';
 import { checkIpvs, checkSchedulers, findMissingCapabilities } from './check-kernel.ts';
@@ -91,7 +91,7 @@ function checkAdoption(
       .filter(
         (address) =>
           failover?.adoptAddresses?.includes(address.ip) === true &&
-          isAnnouncedOn(address.device) &&
+          isAnnouncingDevice(address.device) &&
           !adoptable.has(address),
       )
       .map(({ ip, device }) =>

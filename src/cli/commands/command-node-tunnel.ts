@@ -56,11 +56,11 @@ async function runNodeTunnel(input: CommandInput, io: CommandIo): Promise<number
     ...(sink === undefined ? {} : { debug: { sink } }),
   });
   try {
-    // `keep` creates whatever is missing from the tunnel's setup, and returns what it has changed.
-    logger.info('node tunnel is ready', { made: tunnel.keep() });
+    // `ensureSetup` creates whatever is missing from the tunnel's setup, and returns what it has changed.
+    logger.info('node tunnel is ready', { made: tunnel.ensureSetup() });
     while (!stop.signal.aborted) {
       await pause(systemTimers, pollMs, stop.signal);
-      const repaired = tunnel.keep();
+      const repaired = tunnel.ensureSetup();
       if (repaired.length > 0) logger.warn('another program had changed the node tunnel', { repaired });
     }
     tunnel.remove();

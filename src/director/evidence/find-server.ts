@@ -36,7 +36,7 @@ export function findServer(
 
 /** Whether the real server of a sampled connection is still unknown, although its outgoing packets were captured. */
 export function lacksServer({ flow, server }: Sample): boolean {
-  return flow.isForwardingSeen && server === undefined;
+  return flow.isForwardedSynSampled && server === undefined;
 }
 
 /** Samples count as recent for this long, which covers two readings of the IPVS counters. */

@@ -218,7 +218,7 @@ function describeRun(run: readonly Attempt[]): Finding | undefined {
     clientCount: clients.length,
     // `arrived` means that the server's SYN-ACK has reached this host, and has not passed on to the client.
     areRepliesStuck: isMostly(({ reply }) => reply === 'arrived'),
-    isFiltered: refused.some(({ flow }) => flow.hasError && flow.protocol === 'TCP'),
+    isFiltered: refused.some(({ flow }) => flow.hasIcmpError && flow.protocol === 'TCP'),
     lastMs,
   };
 }

@@ -8,7 +8,7 @@ export type TrafficFault = Exclude<ClientFault, 'VipProbeFailed'>;
  * that response. `pending` will still change, and `unclear` says nothing about the server.
  *
  * A flow's `controlSeenMs` and `plainSeenMs` tell for how long after its SYN the capture was complete: for SYN, FIN and
- * RST, and for all other packets. After that time, a missing packet proves nothing. `isForwardingSeen` means that its
+ * RST, and for all other packets. After that time, a missing packet proves nothing. `isForwardedSynSampled` means that its
  * outgoing packets were captured too. Its `reply` is `passed` once the server's reply to the SYN has left this host for
  * the client.
  */
@@ -37,7 +37,7 @@ export function classifyHandshake(flow: Flow, isNat: boolean, nowMs: number): Ou
   if (flow.isResetByClient || (flow.lacksTcpOptions && !isSynRepeated)) return 'unclear';
   if (reply === 'refused' && isNat && flow.forwardedTo !== undefined) return 'ConnectionsRefused';
   if (nowMs - flow.startMs < handshakeMs) return 'pending';
-  if (isNat && reply !== 'passed' && flow.isForwardingSeen) return 'NoResponse';
+  if (isNat && reply !== 'passed' && flow.isForwardedSynSampled) return 'NoResponse';
   if (isSynRepeated) return 'HandshakeIncomplete';
   // Where the ACK would not be seen, a client that stops sending SYNs has most likely got its reply.
   if (flow.plainSeenMs < handshakeMs) return 'served';
@@ -66,10 +66,12 @@ export function classifyResponse(flow: Flow, minRequestBytes: number, nowMs: num
   if (hasResponse(flow)) return 'served';
   if (!isEndSeen(flow) || flow.responseBytes > 1) return 'unclear';
   if (nowMs - endTimeMsOf(flow) < closingMs) return 'pending';
-  const isHung = flow.isForwardingSeen && serverEndMs === Infinity && !flow.isResetByClient;
+  const isHung = flow.isForwardedSynSampled && serverEndMs === Infinity && !flow.isResetByClient;
   // If outgoing packets were not captured, a server that has closed first looks like a client that has not waited.
   const hasWaited =
-    clientEndMs - flow.lastRequestMs >= minClientWaitMs || flow.isEndedByServer || !flow.isForwardingSeen;
+    clientEndMs - flow.lastRequestMs >= minClientWaitMs ||
+    flow.isEndedByServer ||
+    !flow.isForwardedSynSampled;
   if (hasWaited && (isHung || flow.requestBytes >= minRequestBytes)) return 'EmptyResponses';
   return minRequestBytes === Infinity ? 'served' : 'unclear';
 }

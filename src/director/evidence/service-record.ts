@@ -120,10 +120,10 @@ export class ServiceRecord {
         ({ flow, server }) => server !== undefined || flow.isEstablished || flow.forwardedTo !== undefined,
       ) + 1,
     );
-    // `isForwardingSeen` means that the sample would include the SYN that this host forwards to a server.
+    // `isForwardedSynSampled` means that the sample would include the SYN that this host forwards to a server.
     return recent.some(
       ({ flow }) =>
-        flow.isForwardingSeen &&
+        flow.isForwardedSynSampled &&
         flow.startMs < this.#evaluatedMs - forwardingMs &&
         (this.servedAtMs === undefined || this.#servedClients.has(flow.client)),
     );
@@ -150,7 +150,7 @@ export class ServiceRecord {
   }
 
   #recordServed({ flow, server }: Sample): void {
-    if (!flow.isEstablished || (flow.isForwardingSeen && server === undefined)) return;
+    if (!flow.isEstablished || (flow.isForwardedSynSampled && server === undefined)) return;
     // The size of a request is known only if the sample has included packets without SYN, FIN or RST (`plainSeenMs`).
     if (flow.plainSeenMs > 0 && hasResponse(flow))
       this.#minRequestBytes = Math.min(this.#minRequestBytes ?? Infinity, flow.requestBytes);
@@ -185,7 +185,7 @@ export class ServiceRecord {
     const isUnusual = share > this.#usualShare + minFailureShare / 2 / serverCount;
     if (isUnusual && this.findings.size === 0) this.#suspectUntilMs = nowMs + suspicionMs;
     const endpoints = new Set([
-      ...failed.slice(-2).map(({ flow }) => flow.endpoint),
+      ...failed.slice(-2).map(({ flow }) => flow.vipEndpoint),
       ...this.suspectDestinations,
     ]);
     this.suspectDestinations = isUnusual || this.findings.size > 0 ? [...endpoints].slice(0, 2) : [];

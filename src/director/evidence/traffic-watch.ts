@@ -87,8 +87,8 @@ export class TrafficWatch {
     const scope = isThorough || this.#load !== 'saturated' ? index.scope : { listeners: [], guePorts: [] };
     const pauseMs = this.#sampler.read({
       scope,
-      focus: this.#suspectDestinations,
-      hasOutgoing: capturesOutgoing,
+      focusEndpoints: this.#suspectDestinations,
+      capturesOutgoing,
     });
     if (nowMs + pauseMs - this.#evaluatedMs < evaluationIntervalMs) return { pauseMs, mayHaveChanged: false };
     this.#evaluatedMs = nowMs;

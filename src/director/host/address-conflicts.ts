@@ -47,7 +47,7 @@ interface Holder {
 export class AddressConflicts {
   readonly #hostNetwork: Pick<
     HostNetwork,
-    'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
+    'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressAnnouncements'
   >;
   readonly #isProbing: boolean;
   readonly #observeNeighbours: HostNetwork['routes']['listAllNeighbours'];
@@ -71,7 +71,7 @@ export class AddressConflicts {
   constructor(
     hostNetwork: Pick<
       HostNetwork,
-      'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
+      'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressAnnouncements'
     >,
     isProbing = true,
     observeNeighbours: HostNetwork['routes']['listAllNeighbours'] = () => [],
@@ -188,7 +188,9 @@ export class AddressConflicts {
    * Collects the announcements of other hosts, and probes again for addresses that were in use. Call it once a second.
    */
   check(nowMs: number): void {
-    const heard = this.#hostNetwork.receiveAddressClaims((ip) => this.#bound.get(ip)?.announce === true);
+    const heard = this.#hostNetwork.receiveAddressAnnouncements(
+      (ip) => this.#bound.get(ip)?.announce === true,
+    );
     const conflicts = new Map(
       [...this.#announcedByOthers].filter(
         ([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < conflictMs,

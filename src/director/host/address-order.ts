@@ -1,4 +1,4 @@
-import { isAnnouncedOn, type ObservedAddress } from '#host-network';
+import { isAnnouncingDevice, type ObservedAddress } from '#host-network';
 
 /**
  * Finds the IPv4 VIPs that come before the host's own first address on their interface. That happens when a DHCP client
@@ -14,7 +14,7 @@ export function findLeadingVips(
   isVip: (address: ObservedAddress) => boolean,
 ): readonly ObservedAddress[] {
   const candidates = addresses.filter(
-    ({ family, device, ip }) => family === 'IPv4' && isAnnouncedOn(device) && !ip.startsWith('169.254.'),
+    ({ family, device, ip }) => family === 'IPv4' && isAnnouncingDevice(device) && !ip.startsWith('169.254.'),
   );
   return [...Map.groupBy(candidates, ({ device }) => device).values()].flatMap((deviceAddresses) => {
     const ownAddressIndex = deviceAddresses.findIndex(

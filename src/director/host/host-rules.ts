@@ -57,7 +57,7 @@ export class HostRules {
     // The trait `vips` means that the rules have at least one VIP.
     if (packetRules !== undefined && hasTrait(packetRules, 'vips')) this.#intendedRules ??= packetRules;
     const natTables = keepIfEqual(last.natTables, this.#syncNftables());
-    const needsTrackedPeers = this.#hostNetwork.netfilter.needsTrackedPeers;
+    const needsTrackedPeers = this.#hostNetwork.netfilter.needsTrackedSync;
     const stateRules = keepIfEqual(last.stateRules, this.#hostNetwork.listStateRules());
     const refusedChains = keepIfEqual(last.refusedChains, this.#hostNetwork.listRejectedChains());
     this.#state = {

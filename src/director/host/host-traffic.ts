@@ -24,7 +24,7 @@ export class HostTraffic {
     this.#options = options;
     this.#table = table;
     this.#relayed = new RelayedConnections(
-      () => options.hostNetwork.conntrack.listServed(),
+      () => options.hostNetwork.conntrack.listOpenNatConnections(),
       () => performance.now(),
     );
   }
@@ -50,7 +50,7 @@ export class HostTraffic {
    * kernel is still probing.
    */
   listUnresolved(which?: 'pending'): readonly IpAddress[] {
-    return this.#options.hostNetwork.routes.listUnresolved(which);
+    return this.#options.hostNetwork.routes.listUnresolvedNeighbours(which);
   }
 
   /**

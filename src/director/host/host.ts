@@ -3,7 +3,7 @@ import { isEqualJson, isLvsError, keepEqualItems, keepIfEqual, type IpAddress, t
 import { endFailover, type Failover, type FailoverOptions, type Successor, type VipBinder } from '#failover';
 import { readHashBits, type IpvsOperation, type IpvsTimeouts, type OperationOutcome } from '#ipvs';
 import {
-  isAnnouncedOn,
+  isAnnouncingDevice,
   routedVipDevice,
   vipAddressProtocol,
   type NodePaths,
@@ -447,5 +447,5 @@ export class Host implements HostWriter {
 function ourBindings(addresses: readonly ObservedAddress[]): readonly VipBinding[] {
   return addresses
     .filter(({ protocol }) => protocol === vipAddressProtocol)
-    .map(({ ip, device }) => ({ vip: ip, device, announce: isAnnouncedOn(device) }));
+    .map(({ ip, device }) => ({ vip: ip, device, announce: isAnnouncingDevice(device) }));
 }

@@ -32,7 +32,7 @@ export class NodePathReconciler {
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
   keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
     // `routingGuard` repeats this call when another program deletes the routes of the paths.
-    this.#hostNetwork.routingGuard.keep('nodePaths', paths && (() => this.#create(paths)));
+    this.#hostNetwork.routingGuard.registerSetUp('nodePaths', paths && (() => this.#create(paths)));
     if (paths === undefined || (paths === this.#created?.paths && links === this.#created.links)) return true;
     this.#created = { paths, links };
     if (coversNodePaths(this.#hostNetwork.routes.listNodePaths(), paths)) return true;

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readvSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { ipvsTableFingerprint, listPieces } from '#ipvs';
+import { ipvsTableFingerprint, splitForReadv } from '#ipvs';
 
 /**
  * Reads /proc/net/ip_vs once a second, for as long as the process lives. The kernel returns the file page by page and
@@ -39,7 +39,7 @@ export class ProcTableReader {
       await using file = await open(this.#path, 'r');
       for (let count = -1; count !== 0; length += count) {
         if (length === buffer.length) buffer = grow(buffer);
-        count = (await file.readv(listPieces(buffer, length))).bytesRead;
+        count = (await file.readv(splitForReadv(buffer, length))).bytesRead;
       }
     } catch {
       return undefined;
@@ -70,7 +70,7 @@ export class ProcTableReader {
       let length = 0;
       for (;;) {
         if (length === this.#buffer.length) this.#buffer = grow(this.#buffer);
-        const count = readvSync(file, listPieces(this.#buffer, length));
+        const count = readvSync(file, splitForReadv(this.#buffer, length));
         if (count === 0) return this.#buffer.subarray(0, length);
         length += count;
       }

@@ -18,12 +18,12 @@ export interface MovedPort {
  * this host's.
  */
 export class RelayedConnections {
-  readonly #read: ConntrackTable['listServed'];
+  readonly #read: ConntrackTable['listOpenNatConnections'];
   readonly #nowMs: () => number;
   #scanState: ScanState | undefined;
 
   /** @param nowMs monotonic */
-  constructor(read: ConntrackTable['listServed'], nowMs: () => number) {
+  constructor(read: ConntrackTable['listOpenNatConnections'], nowMs: () => number) {
     this.#read = read;
     this.#nowMs = nowMs;
   }

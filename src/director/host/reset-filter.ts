@@ -53,7 +53,7 @@ export class ResetFilter {
     this.#hostNetwork.issueVerdicts({
       // Whether the host's replies in this address family are genuine, and may pass. With failover, that is decided for
       // each packet.
-      isCorrect: (family) => {
+      canPassReplies: (family) => {
         const isServing = this.#table.isServing(family);
         isMissing ||= !isServing;
         if (!isServing || nowMs < this.#dropsUntilMs) return false;

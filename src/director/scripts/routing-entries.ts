@@ -1,6 +1,11 @@
 import type { VirtualRoutingSpec } from '#api';
 import { formatCidr, isInCidr, maskAddress, tryParseIpAddress, type Cidr, type IpAddress } from '#base';
-import { isAnnouncedOn, isOwnAddress, withdrawnVipDevice, type ObservedAddress } from '#host-network/pure';
+import {
+  isAnnouncingDevice,
+  isOwnAddress,
+  withdrawnVipLoopback,
+  type ObservedAddress,
+} from '#host-network/pure';
 
 /** `route` or `rule`, followed by its arguments for ip(8). */
 export type RoutingEntry = string;
@@ -14,7 +19,7 @@ const protocol = '18';
 /**
  * Returns the interface of each of this host's addresses that is announced to neighbours, which excludes `lo` and
  * `lvs0`.
- * @param before the last result. While keepalived restarts, the director parks a VIP on `lo` (`withdrawnVipDevice`),
+ * @param before the last result. While keepalived restarts, the director parks a VIP on `lo` (`withdrawnVipLoopback`),
  * and the VIP then keeps its earlier interface in the result.
  */
 export function locateAddresses(
@@ -22,12 +27,14 @@ export function locateAddresses(
   before: ReadonlyMap<IpAddress, string>,
 ): ReadonlyMap<IpAddress, string> {
   const parkedVips = addresses.filter(
-    (address) => address.device === withdrawnVipDevice && isOwnAddress(address, false),
+    (address) => address.device === withdrawnVipLoopback && isOwnAddress(address, false),
   );
   const parkedIps = new Set(parkedVips.map(({ ip }) => ip));
   return new Map([
     ...[...before].filter(([ip]) => parkedIps.has(ip)),
-    ...addresses.filter(({ device }) => isAnnouncedOn(device)).map(({ ip, device }) => [ip, device] as const),
+    ...addresses
+      .filter(({ device }) => isAnnouncingDevice(device))
+      .map(({ ip, device }) => [ip, device] as const),
   ]);
 }
 

@@ -128,7 +128,7 @@ export class VirtualRouting {
   #observe(): void {
     try {
       const addresses = this.#watch.readAddresses();
-      if (this.#watch.pollRoutes()) this.#mayHaveDrifted = true;
+      if (this.#watch.pollRouteChanges()) this.#mayHaveDrifted = true;
       if (addresses === this.#addresses) return;
       // IPv4 routes leave with their address or link, and without an event of their own.
       this.#mayHaveDrifted = true;

@@ -1,6 +1,6 @@
 import { Caches, ipFamily, type IpAddress, type IpFamily } from '#base';
 import { formatVips } from '#failover';
-import { findUplink, isAnnouncedOn } from '#host-network/pure';
+import { findUplink, isAnnouncingDevice } from '#host-network/pure';
 import type { DesiredState, Uplink } from '#plan';
 import { createCarrierTest } from '../host/uplink-monitor.ts';
 import type { ReconcileResult } from './status-parts.ts';
@@ -56,7 +56,7 @@ function findDeadRoutedVips(
   const { uplinks, uplinksThatWorked, defaultDevices, defaultRoutes } = reconcile.host.uplinkHistory;
   const names = uplinks.map(({ name }) => name);
   if ([...names, ...defaultDevices.IPv4, ...defaultDevices.IPv6].every(hasCarrier)) return [];
-  const routedVips = reconcile.desired.vips.filter(({ device }) => !isAnnouncedOn(device));
+  const routedVips = reconcile.desired.vips.filter(({ device }) => !isAnnouncingDevice(device));
   if (routedVips.length === 0) return [];
   // Returns the first of these interfaces if none of them has a carrier.
   const ifAllDown = (devices: readonly string[]): string | undefined =>

@@ -10,7 +10,7 @@ import {
   type DirectorStatus as DirectorObjectStatus,
 } from '#api';
 import { compareIpAddresses, formatTime, type IpAddress } from '#base';
-import { isOwnAddress, withdrawnVipDevice } from '#host-network';
+import { isOwnAddress, withdrawnVipLoopback } from '#host-network';
 import { findDirectReturnFacts } from '#plan';
 import type { ObservedVersions, ProblemStatus } from '../source/desired-source.ts';
 import type { KernelFacts } from '../host/host-state.ts';
@@ -265,7 +265,7 @@ function listAddressRoles({ reconcile, conditions }: ReportInput): DirectorObjec
   if (maintenance !== undefined) return [];
   const owner = conditions.find(({ type }) => type === 'Owner')?.status;
   const roles = new Map<IpAddress, AddressRole>();
-  for (const { vip, device } of desired.vips) if (device === withdrawnVipDevice) roles.set(vip, 'Standby');
+  for (const { vip, device } of desired.vips) if (device === withdrawnVipLoopback) roles.set(vip, 'Standby');
   for (const { isMaster, vips } of failover?.groups ?? [])
     for (const vip of vips) roles.set(vip, isMaster ? 'Master' : 'Standby');
   const announcements = new Map(

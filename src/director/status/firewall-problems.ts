@@ -31,7 +31,7 @@ export function findFirewallProblems(
       uplinks,
       defaultDevices,
       passesCatchAlls: isOpening,
-      other: host.otherFirewalls,
+      otherBackendFirewalls: host.otherFirewalls,
     }),
   );
   if (Object.values(analysis.findings).every(({ length }) => length === 0)) return [];

@@ -50,19 +50,22 @@ const exit = Symbol();
  */
 export const drop: Code = [['goto', exit]];
 
-export function when(test: Test, k: number, then: Code, otherwise: Code = []): Code {
+export function ifElse(test: Test, k: number, then: Code, otherwise: Code = []): Code {
   const [other, end] = [Symbol(), Symbol()];
   const skip: Code = otherwise.length === 0 ? [] : [['goto', end]];
   return [[test, k, undefined, other], ...then, ...skip, other, ...otherwise, end];
 }
 
 /** A `switch` on the accumulator: runs the code of the case that equals A, or else `otherwise`. */
-export function select(cases: readonly (readonly [number, Code])[], otherwise: Code): Code {
+export function switchOnA(cases: readonly (readonly [number, Code])[], otherwise: Code): Code {
   const end = Symbol();
-  return [...cases.flatMap(([k, code]) => when('A==k', k, [...code, ['goto', end]])), ...otherwise, end];
+  return [...cases.flatMap(([k, code]) => ifElse('A==k', k, [...code, ['goto', end]])), ...otherwise, end];
 }
 
-/** Drops the packet if A is inside, or outside, of all spans. @param spans sorted and disjoint */
+/**
+ * With `inside`, drops the packet if A is in one of the spans. With `outside`, drops it if A is in none.
+ * @param spans sorted and disjoint
+ */
 export function dropIf(where: 'inside' | 'outside', spans: readonly Span[]): Code {
   const [dropped, kept] = [Symbol(), Symbol()];
   const bounds = spans.flatMap(([first, last]) => (last === 0xffff_ffff ? [first] : [first, last + 1]));

@@ -14,9 +14,9 @@ export interface SampleRequest {
   /** The VIPs and ports to sample. The object should keep its identity while unchanged. */
   readonly scope: CaptureScope;
   /** The VIPs and ports that deserve a larger sample, each as the number that `hashEndpoint` gives. */
-  readonly focus: readonly number[];
+  readonly focusEndpoints: readonly number[];
   /** Whether to capture outgoing packets too. Only they show the server of a connection, and its replies. */
-  readonly hasOutgoing: boolean;
+  readonly capturesOutgoing: boolean;
 }
 
 /** How often the size of the sample is adapted to the traffic. */
@@ -26,13 +26,13 @@ const minPauseMs = 100;
 const wantedFrames = 1500;
 /** The pause grows slowly, because a lull between two bursts would otherwise let the ring overflow. */
 const pauseGrowth = 1.25;
-const reopenMs = 30_000;
+const reopenDelayMs = 30_000;
 /**
- * An overload is reported once it has recurred for this long. It must not have paused for `calmMs` meanwhile, because
- * such a pause is long enough to follow handshakes.
+ * An overload is reported once it has kept recurring for this long. A gap of `overloadEndsAfterMs` ends it, because
+ * that is long enough to follow handshakes.
  */
-const overloadMs = 15_000;
-const calmMs = 4000;
+const overloadReportDelayMs = 15_000;
+const overloadEndsAfterMs = 4000;
 
 /** Samples new connections within a fixed budget of packets. */
 export class ConnectionSampler {
@@ -46,9 +46,8 @@ export class ConnectionSampler {
     | undefined;
   #overload = { firstMs: -Infinity, lastMs: -Infinity };
   #pauseMs = adjustIntervalMs;
-  /** When the ring was last read, and when the budget was last adjusted. */
-  #readMs = -Infinity;
-  #adjustedMs = -Infinity;
+  #readAtMs = -Infinity;
+  #adjustedAtMs = -Infinity;
 
   /** @param onFlow gets each new connection (flow), and returns whether to follow it until `forget` */
   constructor(options: SamplerOptions, onFlow: (flow: Flow) => boolean) {
@@ -61,7 +60,7 @@ export class ConnectionSampler {
     if (this.#failure !== undefined)
       return `It cannot capture packets (${this.#failure.text}). It needs CAP_NET_RAW, AF_PACKET sockets, and 20 KiB of net.core.optmem_max.`;
     const { firstMs, lastMs } = this.#overload;
-    return lastMs - firstMs >= overloadMs && this.#readMs - lastMs < calmMs
+    return lastMs - firstMs >= overloadReportDelayMs && this.#readAtMs - lastMs < overloadEndsAfterMs
       ? 'It gets more packets than it can sample. Check for a flood, and whether the host has free CPU time.'
       : undefined;
   }
@@ -69,8 +68,8 @@ export class ConnectionSampler {
   /** Reads the waiting packets, and adapts the filter. @returns the milliseconds until the next call */
   read(request: SampleRequest): number {
     const { clock } = this.#options;
-    const [beforeMs, nowMs] = [this.#readMs, clock.monotonicMs()];
-    this.#readMs = nowMs;
+    const [beforeMs, nowMs] = [this.#readAtMs, clock.monotonicMs()];
+    this.#readAtMs = nowMs;
     if (request.scope.listeners.length === 0) this.close();
     else if (this.#ring === undefined) this.#open(nowMs);
     if (this.#ring === undefined) return adjustIntervalMs;
@@ -80,20 +79,20 @@ export class ConnectionSampler {
       lastMs = Math.max(lastMs, Math.min(nowMs, frame.wallMs + offsetMs));
       this.#flows.add(frame, lastMs);
     });
-    if (lost > 0) this.#flows.interrupt(lastMs);
+    if (lost > 0) this.#flows.recordPacketLoss(lastMs);
     // The sampler is overloaded if it has lost packets, has no room for a connection, or sees less than a quarter of
     // the handshakes with servers. The filter hashes those into `bucketCount` buckets, and passes the first `forwarded`
     // ones.
     if (lost > 0 || this.#flows.isFull || this.#budget.selection.forwarded < bucketCount / 4) {
-      const isNew = nowMs - this.#overload.lastMs >= calmMs;
+      const isNew = nowMs - this.#overload.lastMs >= overloadEndsAfterMs;
       this.#overload = { firstMs: isNew ? nowMs : this.#overload.firstMs, lastMs: nowMs };
     }
-    if (lost > 0 || nowMs - this.#adjustedMs >= adjustIntervalMs) {
+    if (lost > 0 || nowMs - this.#adjustedAtMs >= adjustIntervalMs) {
       const missedMs = lost > 0 ? ((nowMs - beforeMs) * lost) / (frames + lost) : 0;
       // The VIPs and ports whose clients repeat their SYNs get a larger sample too.
-      const focus = new Set([...request.focus, ...this.#flows.repeats.choose(nowMs)]);
-      this.#budget.adjust(Math.max(1, nowMs - this.#adjustedMs - missedMs) / 1000, [...focus]);
-      this.#adjustedMs = nowMs;
+      const focus = new Set([...request.focusEndpoints, ...this.#flows.repeats.choose(nowMs)]);
+      this.#budget.adjust(Math.max(1, nowMs - this.#adjustedAtMs - missedMs) / 1000, [...focus]);
+      this.#adjustedAtMs = nowMs;
     }
     this.#applyFilter(this.#ring, request, nowMs);
     const idealPauseMs = ((nowMs - beforeMs) * wantedFrames) / (frames + 1);
@@ -111,26 +110,26 @@ export class ConnectionSampler {
   /** Idempotent. */
   close(): void {
     this.#ring?.close();
-    this.#flows.interrupt(this.#readMs);
+    this.#flows.recordPacketLoss(this.#readAtMs);
     this.#ring = this.#filter = this.#failure = undefined;
   }
 
   #open(nowMs: number): void {
-    if (this.#failure !== undefined && nowMs - this.#failure.atMs < reopenMs) return;
+    if (this.#failure !== undefined && nowMs - this.#failure.atMs < reopenDelayMs) return;
     const opened = this.#options.openRing();
     this.#failure = typeof opened === 'string' ? { text: opened, atMs: nowMs } : undefined;
     this.#ring = typeof opened === 'string' ? undefined : opened;
   }
 
-  #applyFilter(ring: PacketRing, { scope, hasOutgoing }: SampleRequest, nowMs: number): void {
+  #applyFilter(ring: PacketRing, { scope, capturesOutgoing }: SampleRequest, nowMs: number): void {
     if (this.#filter?.scope !== scope) this.#filter = { scope, compile: prepareFilter(scope) };
     const { selection } = this.#budget;
-    const selectionKey = JSON.stringify([selection, [...selection.endpoints], hasOutgoing]);
+    const selectionKey = JSON.stringify([selection, [...selection.endpoints], capturesOutgoing]);
     if (selectionKey === this.#filter.selection) return;
     this.#filter.selection = selectionKey;
     const failure = ring.setFilter(this.#filter.compile(selection));
-    ring.setOutgoing(hasOutgoing);
-    this.#flows.hasOutgoing = hasOutgoing;
+    ring.setOutgoing(capturesOutgoing);
+    this.#flows.capturesOutgoing = capturesOutgoing;
     this.#flows.reselect(nowMs);
     if (failure === undefined) return;
     this.close();

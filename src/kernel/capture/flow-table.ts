@@ -1,7 +1,7 @@
 import type { IpAddress } from '#base';
 import type { Frame } from './packet-ring.ts';
 import { minRepeatMs, SynRepeatWatch } from './repeat-watch.ts';
-import { limitsOf, type SampleBudget } from './sample-budget.ts';
+import { bucketLimitsOf, type SampleBudget } from './sample-budget.ts';
 import { hashEndpoint, bucketOf, bucketCount } from './sample-filter.ts';
 import { decodeAddress, decodeSegment, type Segment } from './segment.ts';
 import { ACK, FIN, RST, SYN } from './uapi.ts';
@@ -19,7 +19,7 @@ class FlowState {
    * An *endpoint* is an address and a port, hashed into one number. This is that of the VIP, and `clientEndpoint` that
    * of the client.
    */
-  readonly endpoint: number;
+  readonly vipEndpoint: number;
   readonly clientEndpoint: number;
   readonly lacksTcpOptions: boolean;
   /** On the monotonic clock. */
@@ -36,7 +36,7 @@ class FlowState {
   controlSeenMs = never;
   plainSeenMs = never;
   // Whether the sample includes the SYN that this host forwards to the server.
-  isForwardingSeen = false;
+  isForwardedSynSampled = false;
 
   /** Where the SYN has left for: the outer destination, and the next hop's MAC address as a number. */
   forwardedTo: { readonly ip: IpAddress; readonly port: number; readonly mac: number } | undefined;
@@ -47,7 +47,7 @@ class FlowState {
    */
   reply: 'none' | 'refused' | 'arrived' | 'passed' = 'none';
   /** Whether the refusal is an ICMP error. */
-  hasError = false;
+  hasIcmpError = false;
   isEstablished = false;
   isResetByClient = false;
   /** Whether the server has closed first. */
@@ -70,7 +70,7 @@ class FlowState {
     this.client = decodeAddress(frame, syn.ipOffset, 'source');
     this.vip = decodeAddress(frame, syn.ipOffset, 'destination');
     this.port = syn.destinationPort;
-    this.endpoint = hashEndpoint(syn.destination, syn.destinationPort);
+    this.vipEndpoint = hashEndpoint(syn.destination, syn.destinationPort);
     this.clientEndpoint = hashEndpoint(syn.source, syn.sourcePort);
     this.lacksTcpOptions = syn.lacksTcpOptions;
     this.startMs = startMs;
@@ -82,7 +82,7 @@ class FlowState {
 export type Flow = Readonly<FlowState>;
 
 /** Data that a server sends later than this after its client has closed is not counted, because nobody waits for it. */
-const lastResponseMs = 1000;
+const responseGraceMs = 1000;
 const maxFlows = 50_000;
 
 /**
@@ -92,7 +92,7 @@ const maxFlows = 50_000;
  */
 export class FlowTable {
   // Whether outgoing packets are captured too.
-  hasOutgoing = false;
+  capturesOutgoing = false;
   /** Counts the repeated SYNs of connections that are outside the sample. */
   readonly repeats = new SynRepeatWatch();
   readonly #budget: SampleBudget;
@@ -115,7 +115,7 @@ export class FlowTable {
     if (segment === undefined) return;
     const { isOutgoing } = frame;
     const { flags } = segment;
-    if (segment.isInError || flags === (isOutgoing ? SYN : SYN | ACK))
+    if (segment.isQuotedInIcmp || flags === (isOutgoing ? SYN : SYN | ACK))
       return this.#addHandshake(frame, segment);
     const sourceEndpoint = hashEndpoint(segment.source, segment.sourcePort);
     const destinationEndpoint = hashEndpoint(segment.destination, segment.destinationPort);
@@ -137,13 +137,13 @@ export class FlowTable {
   }
 
   forget(flow: Flow): void {
-    const key = keyOf(flow.clientEndpoint, flow.endpoint);
+    const key = keyOf(flow.clientEndpoint, flow.vipEndpoint);
     if (this.#flows.get(key) === flow) this.#flows.delete(key);
     this.#handshakes.delete(flow.clientSeq);
   }
 
   /** Records that any packet may have been missed from this time on. */
-  interrupt(atMs: number): void {
+  recordPacketLoss(atMs: number): void {
     for (const flow of this.#flows.values()) endObservation(flow, 'controlSeenMs', atMs);
   }
 
@@ -155,9 +155,9 @@ export class FlowTable {
   /** Ends the observation of the kinds of packets that the current selection no longer passes for this connection. */
   #applySelection(flow: FlowState, atMs: number): void {
     const { selection } = this.#budget;
-    const { control, plain } = limitsOf(selection, flow.endpoint);
+    const { control, plain } = bucketLimitsOf(selection, flow.vipEndpoint);
     const bucket = bucketOf(flow.clientEndpoint);
-    if (bucket >= control || (flow.isForwardingSeen && !this.hasOutgoing))
+    if (bucket >= control || (flow.isForwardedSynSampled && !this.capturesOutgoing))
       endObservation(flow, 'controlSeenMs', atMs);
     // `muted` lists the buckets of bulk transfers, whose plain packets never pass.
     if (bucket >= plain || selection.muted.includes(bucket)) endObservation(flow, 'plainSeenMs', atMs);
@@ -165,11 +165,13 @@ export class FlowTable {
 
   #start(flow: FlowState): void {
     const { selection } = this.#budget;
-    flow.weight = bucketCount / limitsOf(selection, flow.endpoint).control;
-    flow.isForwardingSeen = this.hasOutgoing && bucketOf(flow.clientSeq) < selection.forwarded;
+    flow.weight = bucketCount / bucketLimitsOf(selection, flow.vipEndpoint).control;
+    // Handshakes with servers have a limit of their own (`selection.forwarded`). Their bucket is a hash of the client's
+    // sequence number, which NAT leaves as it is.
+    flow.isForwardedSynSampled = this.capturesOutgoing && bucketOf(flow.clientSeq) < selection.forwarded;
     this.#applySelection(flow, flow.startMs);
     if (flow.controlSeenMs === 0 || !this.#isWanted(flow)) return;
-    this.#flows.set(keyOf(flow.clientEndpoint, flow.endpoint), flow);
+    this.#flows.set(keyOf(flow.clientEndpoint, flow.vipEndpoint), flow);
     this.#handshakes.set(flow.clientSeq, flow);
   }
 
@@ -177,22 +179,22 @@ export class FlowTable {
    * Notes a packet of the handshake between this host and a server, or an ICMP error about it. NAT changes its
    * addresses, so its connection is found by the client's sequence number.
    */
-  #addHandshake(frame: Frame, { seq, ack, isInError, destinationPort }: Segment): void {
+  #addHandshake(frame: Frame, { seq, ack, isQuotedInIcmp, destinationPort }: Segment): void {
     this.#budget.countForwarded();
     const flow = this.#handshakes.get(frame.isOutgoing ? seq : (ack - 1) | 0);
     if (flow?.reply !== 'none') return;
-    flow.hasError = isInError;
-    if (isInError) flow.reply = 'refused';
+    flow.hasIcmpError = isQuotedInIcmp;
+    if (isQuotedInIcmp) flow.reply = 'refused';
     else if (!frame.isOutgoing) {
       flow.reply = 'arrived';
       flow.serverSeq = seq;
-    } else if (flow.isForwardingSeen)
+    } else if (flow.isForwardedSynSampled)
       // The server is recorded only if the connection's first SYN was in the sample of forwarded packets. Otherwise
       // repeated SYNs would bring only failing connections into a server's sample.
       flow.forwardedTo ??= {
-        ip: decodeAddress(frame, frame.network, 'destination'),
+        ip: decodeAddress(frame, frame.networkOffset, 'destination'),
         port: destinationPort,
-        mac: frame.bytes.readUIntBE(frame.link, 6),
+        mac: frame.bytes.readUIntBE(frame.linkOffset, 6),
       };
   }
 }
@@ -235,7 +237,7 @@ function followServer(flow: FlowState, { flags, seq, dataBytes }: Segment, ageMs
     return;
   }
   flow.hasServerFin ||= (flags & FIN) !== 0;
-  if (ageMs <= (flow.clientEndMs ?? never) + lastResponseMs)
+  if (ageMs <= (flow.clientEndMs ?? never) + responseGraceMs)
     flow.responseBytes = Math.max(
       flow.responseBytes,
       (seq + dataBytes + (flags & FIN) - flow.serverSeq - 1) | 0,

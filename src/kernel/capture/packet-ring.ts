@@ -3,13 +3,13 @@ import { assemble, drop } from './bpf.ts';
 import * as uapi from './uapi.ts';
 
 /**
- * The beginning of one packet. `link`, `network` and `end` are offsets in `bytes`: of the link header, the IP header,
+ * The beginning of one packet. `linkOffset`, `networkOffset` and `end` are offsets in `bytes`: of the link header, the IP header,
  * and the end of the captured part. It is valid only during the call that gets it.
  */
 export interface Frame {
   readonly bytes: Buffer;
-  readonly link: number;
-  readonly network: number;
+  readonly linkOffset: number;
+  readonly networkOffset: number;
   readonly end: number;
   /** The length of the whole packet, from its IP header on. */
   readonly length: number;
@@ -103,14 +103,14 @@ function makeFrameReader(memory: ArrayBuffer): (onFrame: (frame: Frame) => void)
   return (onFrame) => {
     let count = 0;
     for (; count < frameCount && (Atomics.load(words, at / 4) & uapi.TP_STATUS_USER) !== 0; count++) {
-      const link = at + u16(12);
-      const network = at + u16(14);
+      const linkOffset = at + u16(12);
+      const networkOffset = at + u16(14);
       onFrame({
         bytes,
-        link,
-        network,
-        end: link + u32(8),
-        length: u32(4) - (network - link),
+        linkOffset,
+        networkOffset,
+        end: linkOffset + u32(8),
+        length: u32(4) - (networkOffset - linkOffset),
         isOutgoing: bytes[at + 42] === uapi.PACKET_OUTGOING,
         wallMs: u32(16) * 1000 + u32(20) / 1e6,
       });

@@ -7,7 +7,7 @@ import { bucketOf, bucketCount } from './sample-filter.ts';
 export const minRepeatMs = 200;
 const maxChosenEndpoints = 12;
 /** How long a chosen endpoint gets a larger sample: long enough for a server with one client a second to fail again. */
-const chosenMs = 10_000;
+const closeSamplingMs = 10_000;
 /** The factor by which the repeat count of an endpoint fades while it waits to be chosen. */
 const decay = 0.75;
 
@@ -34,7 +34,7 @@ export class SynRepeatWatch {
   /** Returns the endpoints whose turn it is to be sampled closely. Those with the most repeats go first. */
   choose(nowMs: number): readonly number[] {
     for (const [endpoint, atMs] of this.#chosenAtMs)
-      if (nowMs - atMs >= chosenMs) this.#chosenAtMs.delete(endpoint);
+      if (nowMs - atMs >= closeSamplingMs) this.#chosenAtMs.delete(endpoint);
     for (const [endpoint, score] of [...this.#repeatCounts].toSorted(([, a], [, b]) => b - a)) {
       const hasRoom = this.#chosenAtMs.size < maxChosenEndpoints;
       if (hasRoom) this.#chosenAtMs.set(endpoint, nowMs);

@@ -14,8 +14,8 @@ type Counts = Record<keyof BucketLimits, number>;
  */
 const groupBudget: Counts = { control: 1500, plain: 3000 };
 /**
- * The budget of all other endpoints together, once their sample is thinned. The rest of their group's budget goes to
- * the SYNs that pass only so that `SynRepeatWatch` can count repeats.
+ * The budget of the third group (all other endpoints) once its sample is thinned. It is lower than `groupBudget`, to
+ * leave room for the SYNs that the filter passes only so that `SynRepeatWatch` can count repeats.
  */
 const thinnedBudget: Counts = { ...groupBudget, control: 1000 };
 /** The budget of a single endpoint, in packets a second. A larger sample of it would show nothing new. */
@@ -33,7 +33,7 @@ const bulkRate = 100;
  */
 const decay = 0.75;
 
-export function limitsOf({ endpoints, others }: SampleSelection, endpoint: number): BucketLimits {
+export function bucketLimitsOf({ endpoints, others }: SampleSelection, endpoint: number): BucketLimits {
   return endpoints.get(endpoint) ?? others;
 }
 
@@ -122,7 +122,7 @@ export class SampleBudget {
       [...this.#rates].map(([key, rate]) => [key, mapKinds((kind) => decay * rate[kind])]),
     );
     for (const [endpoint, counts] of this.#counts) {
-      const limits = limitsOf(this.selection, endpoint);
+      const limits = bucketLimitsOf(this.selection, endpoint);
       const before = rates.get(endpoint);
       rates.set(
         endpoint,

@@ -1,11 +1,13 @@
 import { ipToBytes, type IpAddress } from '#base';
-import { assemble, coverSpans, drop, dropIf, select, when, type Code, type Span } from './bpf.ts';
+import { assemble, coverSpans, drop, dropIf, switchOnA, ifElse, type Code, type Span } from './bpf.ts';
 import { frameBytes } from './packet-ring.ts';
 import * as uapi from './uapi.ts';
 
 /**
- * This file compiles the classic BPF filter with which a packet socket samples the connections of clients. The scope
- * has the addresses and ports that clients connect to. The filter may let more pass, because it merges ranges.
+ * This file compiles the classic BPF filter with which a packet socket samples the connections of clients. In its
+ * instructions, A is the accumulator, X the index register, M the scratch memory and k the operand.
+ * The scope has the addresses and ports that clients connect to. The filter may let more pass, because it merges
+ * ranges.
  */
 export interface CaptureScope {
   /** An undefined address stands for all. */
@@ -72,34 +74,37 @@ const hashToBucket: Code = [
 ];
 const advanceByA: Code = [['A+=X'], ['X=A']];
 
-function copy(load: 'A=u8[X+k]' | 'A=u16[X+k]' | 'A=u32[X+k]', offset: number, cell: number): Code {
+function copyToMemory(load: 'A=u8[X+k]' | 'A=u16[X+k]' | 'A=u32[X+k]', offset: number, cell: number): Code {
   return [
     [load, offset],
     ['M[k]=A', cell],
   ];
 }
 
-/** Reads the IP header at X, and moves X behind it. @param ipv4 the value of A that means this family */
+/**
+ * Reads the IP header at X, and moves X behind it. A must hold the packet's family.
+ * @param ipv4 the value of A that means IPv4, such as its EtherType or version number
+ */
 function readIp(ipv4: number, ipv6: number): Code {
   const readIpv4: Code = [
     // Only the first fragment has ports.
     ['A=u16[X+k]', 6],
-    ...when('A&k', 0x1fff, drop),
-    ...copy('A=u8[X+k]', 9, protocol),
-    ...copy('A=u32[X+k]', 12, source),
-    ...copy('A=u32[X+k]', 16, destination),
+    ...ifElse('A&k', 0x1fff, drop),
+    ...copyToMemory('A=u8[X+k]', 9, protocol),
+    ...copyToMemory('A=u32[X+k]', 12, source),
+    ...copyToMemory('A=u32[X+k]', 16, destination),
     ['A=u8[X+k]', 0],
     ['A&=k', 0xf],
     ['A<<=k', 2],
   ];
   const readIpv6: Code = [
-    ...copy('A=u8[X+k]', 6, protocol),
-    ...copy('A=u32[X+k]', 20, source),
-    ...copy('A=u32[X+k]', 36, destination),
+    ...copyToMemory('A=u8[X+k]', 6, protocol),
+    ...copyToMemory('A=u32[X+k]', 20, source),
+    ...copyToMemory('A=u32[X+k]', 36, destination),
     ['A=k', 40],
   ];
   return [
-    ...select(
+    ...switchOnA(
       [
         [ipv4, readIpv4],
         [ipv6, readIpv6],
@@ -112,8 +117,8 @@ function readIp(ipv4: number, ipv6: number): Code {
 }
 
 /** Keeps outgoing ICMP errors, and reads the inner IP header of outgoing tunnels. */
-function unwrap(guePorts: readonly Span[]): Code {
-  const keepType = (type: number): Code => [['A=u8[X+k]', 0], ...when('A==k', type, keep), ...drop];
+function unwrapTunnel(guePorts: readonly Span[]): Code {
+  const keepType = (type: number): Code => [['A=u8[X+k]', 0], ...ifElse('A==k', type, keep), ...drop];
   const gue: Code = [
     ['A=u16[X+k]', 2],
     ...dropIf('outside', guePorts),
@@ -124,14 +129,14 @@ function unwrap(guePorts: readonly Span[]): Code {
   ];
   return [
     ['A=metadata', uapi.SKF_AD_PKTTYPE],
-    ...select([[uapi.PACKET_OUTGOING, []]], drop),
+    ...switchOnA([[uapi.PACKET_OUTGOING, []]], drop),
     ['A=M[k]', protocol],
-    ...select(
+    ...switchOnA(
       [
         [uapi.IPPROTO_UDP, gue],
         [uapi.IPPROTO_IPIP, [['A=k', 0]]],
         [uapi.IPPROTO_IPV6, [['A=k', 0]]],
-        [uapi.IPPROTO_GRE, [['A=u8[X+k]', 0], ...when('A&k', 0x80, [['A=k', 8]], [['A=k', 4]])]],
+        [uapi.IPPROTO_GRE, [['A=u8[X+k]', 0], ...ifElse('A&k', 0x80, [['A=k', 8]], [['A=k', 4]])]],
         [uapi.IPPROTO_ICMP, keepType(uapi.ICMP_DEST_UNREACH)],
         [uapi.IPPROTO_ICMPV6, keepType(uapi.ICMPV6_DEST_UNREACH)],
       ],
@@ -146,17 +151,20 @@ function unwrap(guePorts: readonly Span[]): Code {
 
 function readHeaders(guePorts: readonly Span[]): Code {
   const transport = Symbol();
-  const chunks = [...uapi.flagsOfChunks].map(([chunk, bits]): [number, Code] => [chunk, [['A=k', bits]]]);
+  const chunks = [...uapi.tcpFlagsBySctpChunk].map(([chunk, bits]): [number, Code] => [
+    chunk,
+    [['A=k', bits]],
+  ]);
   return [
     ['A=metadata', uapi.SKF_AD_HATYPE],
-    ...when('A==k', uapi.ARPHRD_ETHER, [['X=k', uapi.ETH_HLEN]]),
+    ...ifElse('A==k', uapi.ARPHRD_ETHER, [['X=k', uapi.ETH_HLEN]]),
     ['A=metadata', uapi.SKF_AD_PROTOCOL],
     ...readIp(uapi.ETH_P_IP, uapi.ETH_P_IPV6),
     ['A==k', uapi.IPPROTO_TCP, transport],
     ['A==k', uapi.IPPROTO_SCTP, transport],
-    ...unwrap(guePorts),
+    ...unwrapTunnel(guePorts),
     transport,
-    ...select(
+    ...switchOnA(
       [
         [
           uapi.IPPROTO_TCP,
@@ -165,7 +173,7 @@ function readHeaders(guePorts: readonly Span[]): Code {
             ['A&=k', uapi.FIN | uapi.SYN | uapi.RST | uapi.ACK],
           ],
         ],
-        [uapi.IPPROTO_SCTP, [['A=u8[X+k]', 12], ...select(chunks, drop)]],
+        [uapi.IPPROTO_SCTP, [['A=u8[X+k]', 12], ...switchOnA(chunks, drop)]],
       ],
       drop,
     ),
@@ -174,22 +182,22 @@ function readHeaders(guePorts: readonly Span[]): Code {
 }
 
 /**
- * Keeps or drops the packets of handshakes with servers, by their bucket limit `forwarded`. For all other packets, it
- * stores the client as the source, whatever their direction.
+ * Keeps or drops the packets of handshakes with servers, by their own bucket limit. For all other packets, it stores
+ * the client as the source, whatever their direction.
  */
-function normalizeDirection(forwarded: number): Code {
-  const decide: Code = [...hashToBucket, ...when('A>=k', forwarded, drop), ...keep];
+function normalizeDirection(serverHandshakeLimit: number): Code {
+  const decide: Code = [...hashToBucket, ...ifElse('A>=k', serverHandshakeLimit, drop), ...keep];
   const incoming: Code = [
     ['A=M[k]', flags],
-    ...when('A==k', uapi.SYN | uapi.ACK, [['A=u32[X+k]', 8], ['A+=k', -1], ...decide]),
-    ...copy('A=u16[X+k]', 0, sourcePort),
-    ...copy('A=u16[X+k]', 2, destinationPort),
+    ...ifElse('A==k', uapi.SYN | uapi.ACK, [['A=u32[X+k]', 8], ['A+=k', -1], ...decide]),
+    ...copyToMemory('A=u16[X+k]', 0, sourcePort),
+    ...copyToMemory('A=u16[X+k]', 2, destinationPort),
   ];
   const outgoing: Code = [
     ['A=M[k]', flags],
-    ...when('A==k', uapi.SYN, [['A=u32[X+k]', 4], ...decide]),
-    ...copy('A=u16[X+k]', 2, sourcePort),
-    ...copy('A=u16[X+k]', 0, destinationPort),
+    ...ifElse('A==k', uapi.SYN, [['A=u32[X+k]', 4], ...decide]),
+    ...copyToMemory('A=u16[X+k]', 2, sourcePort),
+    ...copyToMemory('A=u16[X+k]', 0, destinationPort),
     ['X=M[k]', source],
     ['A=M[k]', destination],
     ['M[k]=A', source],
@@ -197,7 +205,7 @@ function normalizeDirection(forwarded: number): Code {
   ];
   return [
     ['A=metadata', uapi.SKF_AD_PKTTYPE],
-    ...select(
+    ...switchOnA(
       [
         [uapi.PACKET_HOST, incoming],
         [uapi.PACKET_OUTGOING, outgoing],
@@ -219,19 +227,19 @@ function sample({ endpoints, others, muted }: SampleSelection): Code {
     ['A+=X'],
   ];
   const loadLimits = ({ control, plain }: BucketLimits): Code => [['X=k', control * 0x1_0000 + plain]];
-  const decideSyn: Code = [['A=M[k]', bucket], ...when('A>=k', synFactor * others.control, drop), ...keep];
-  const dropAboveLimit: Code = [['X=M[k]', bucket], ...when('A>X', 0, [], drop)];
+  const decideSyn: Code = [['A=M[k]', bucket], ...ifElse('A>=k', synFactor * others.control, drop), ...keep];
+  const dropAboveLimit: Code = [['X=M[k]', bucket], ...ifElse('A>X', 0, [], drop)];
   return [
     ...endpoint(source, sourcePort),
     ...hashToBucket,
     ['M[k]=A', bucket],
     ...endpoint(destination, destinationPort),
-    ...select(
+    ...switchOnA(
       [...endpoints].map(([key, limits]) => [key, loadLimits(limits)]),
-      [['A=M[k]', flags], ...when('A==k', uapi.SYN, decideSyn), ...loadLimits(others)],
+      [['A=M[k]', flags], ...ifElse('A==k', uapi.SYN, decideSyn), ...loadLimits(others)],
     ),
     ['A=M[k]', flags],
-    ...when('A&k', uapi.SYN | uapi.FIN | uapi.RST, [['A=X'], ['A>>=k', 16], ...dropAboveLimit, ...keep]),
+    ...ifElse('A&k', uapi.SYN | uapi.FIN | uapi.RST, [['A=X'], ['A>>=k', 16], ...dropAboveLimit, ...keep]),
     ['A=X'],
     ['A&=k', 0xffff],
     ...dropAboveLimit,

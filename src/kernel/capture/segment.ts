@@ -18,14 +18,14 @@ export interface Segment {
   /** Whether it lacks the TCP options that the SYN of every common operating system has. */
   readonly lacksTcpOptions: boolean;
   /** Whether the segment is quoted in an ICMP error. */
-  readonly isInError: boolean;
+  readonly isQuotedInIcmp: boolean;
 }
 
 /** @returns undefined for other protocols, and for packets that are too short */
 export function decodeSegment(
   frame: Frame,
-  ipOffset = frame.network,
-  isInError = false,
+  ipOffset = frame.networkOffset,
+  isQuotedInIcmp = false,
 ): Segment | undefined {
   const { bytes, end } = frame;
   if (ipOffset + 28 > end) return undefined;
@@ -36,7 +36,7 @@ export function decodeSegment(
   const protocol = bytes.readUInt8(ipOffset + (isIpv6 ? 6 : 9));
   const isTcp = protocol === uapi.IPPROTO_TCP;
   if (!isTcp && protocol !== uapi.IPPROTO_SCTP) {
-    if (ipOffset !== frame.network || at === ipOffset) return undefined;
+    if (ipOffset !== frame.networkOffset || at === ipOffset) return undefined;
     return protocol === uapi.IPPROTO_ICMP || protocol === uapi.IPPROTO_ICMPV6
       ? decodeSegment(frame, at + 8, true)
       : decodeSegment(frame, at + tunnelHeaderBytes(protocol, bytes, at));
@@ -54,14 +54,14 @@ export function decodeSegment(
     destinationPort: bytes.readUInt16BE(at + 2),
     flags: isTcp
       ? bytes.readUInt8(at + 13) & (uapi.FIN | uapi.SYN | uapi.RST | uapi.ACK)
-      : (uapi.flagsOfChunks.get(bytes.readUInt8(at + 12)) ?? 0),
+      : (uapi.tcpFlagsBySctpChunk.get(bytes.readUInt8(at + 12)) ?? 0),
     // In SCTP, the initiate tag of an INIT serves as `seq`, and the verification tag plus 1 as `ack`. An INIT ACK
     // repeats the tag of its INIT, as a SYN-ACK acknowledges the sequence number of its SYN.
     seq: bytes.readInt32BE(at + (isTcp || at + 20 > end ? 4 : 16)),
     ack: isTcp ? bytes.readInt32BE(at + 8) : (bytes.readInt32BE(at + 4) + 1) | 0,
     dataBytes: isTcp ? length - (at - ipOffset) - headerBytes : 0,
     lacksTcpOptions: isTcp && headerBytes < 28,
-    isInError,
+    isQuotedInIcmp,
   };
 }
 

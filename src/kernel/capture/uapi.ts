@@ -39,7 +39,7 @@ export const RST = 0x04;
 export const ACK = 0x10;
 
 /** The SCTP chunks INIT, INIT ACK, ABORT and COOKIE ECHO (RFC 9260), as their counterparts in TCP. */
-export const flagsOfChunks: ReadonlyMap<number, number> = new Map([
+export const tcpFlagsBySctpChunk: ReadonlyMap<number, number> = new Map([
   [1, SYN],
   [2, SYN | ACK],
   [6, RST],

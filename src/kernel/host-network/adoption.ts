@@ -1,5 +1,5 @@
 import { ipBits, isInCidr, maskAddress, type IpAddress } from '#base';
-import { isAnnouncedOn, type ObservedAddress } from './types.ts';
+import { isAnnouncingDevice, type ObservedAddress } from './types.ts';
 
 interface AdoptionSettings {
   readonly adoptAddresses?: readonly IpAddress[] | undefined;
@@ -21,11 +21,11 @@ export function findAdoptable(
   const wantedIps = new Set(adoptAddresses);
   const stayingEntries = [...addresses.entries()].filter(
     ([, { ip, prefixLength, family, device }]) =>
-      !wantedIps.has(ip) && isAnnouncedOn(device) && prefixLength < ipBits(family),
+      !wantedIps.has(ip) && isAnnouncingDevice(device) && prefixLength < ipBits(family),
   );
   return new Set(
     addresses.filter(({ ip, prefixLength, family, device }, index) => {
-      if (!wantedIps.has(ip) || !isAnnouncedOn(device)) return false;
+      if (!wantedIps.has(ip) || !isAnnouncingDevice(device)) return false;
       if (prefixLength === ipBits(family)) return true;
       const sameSubnet = stayingEntries.filter(([, other]) =>
         isInCidr(ip, {

@@ -6,7 +6,7 @@ import { listFindings, type FirewallFinding } from './firewall/findings.ts';
 import { findUplink } from './routes/uplinks.ts';
 import type { ObservedUplink, PortSpan } from './types.ts';
 
-interface Interfaces {
+interface ClientInterfaces {
   readonly uplinks: readonly ObservedUplink[];
   /** The interfaces of the default route, on which the clients of routed VIPs arrive. */
   readonly defaultDevices: Readonly<Record<IpFamily, readonly string[]>>;
@@ -21,23 +21,23 @@ interface LocatedFinding extends FirewallFinding {
   readonly otherBackend?: OtherFirewalls['backend'];
 }
 
-export interface FirewallReport extends Interfaces {
+export interface FirewallReport extends ClientInterfaces {
   readonly findings: Readonly<Record<IpFamily, readonly LocatedFinding[]>>;
 }
 
-interface FirewallContext extends Interfaces {
+interface FirewallContext extends ClientInterfaces {
   /**
    * Whether the director lets clients pass the firewall's catch-alls: its rules that deny whatever earlier rules have
    * left.
    */
   readonly passesCatchAlls: boolean;
   /** The firewalls in the iptables backend (legacy or nft) that the director does not use. */
-  readonly other?: OtherFirewalls | undefined;
+  readonly otherBackendFirewalls?: OtherFirewalls | undefined;
 }
 
 export function inspectFirewalls(
   firewalls: InputFirewalls,
-  { uplinks, defaultDevices, passesCatchAlls, other }: FirewallContext,
+  { uplinks, defaultDevices, passesCatchAlls, otherBackendFirewalls }: FirewallContext,
 ): FirewallReport {
   const list = (family: IpFamily): readonly LocatedFinding[] => {
     const devices = [...new Set([...defaultDevices[family], ...uplinks.map(({ name }) => name)])];
@@ -50,11 +50,11 @@ export function inspectFirewalls(
         : devices.flatMap((device) => listFindings({ firewall, device, passesCatchAlls }));
     return [
       ...listForFirewall(firewalls[family], passesCatchAlls),
-      ...(other === undefined
+      ...(otherBackendFirewalls === undefined
         ? []
-        : listForFirewall(other.firewalls[family], false).map((finding) => ({
+        : listForFirewall(otherBackendFirewalls.firewalls[family], false).map((finding) => ({
             ...finding,
-            otherBackend: other.backend,
+            otherBackend: otherBackendFirewalls.backend,
           }))),
     ];
   };

@@ -2,11 +2,11 @@ import { isLvsError, type IpAddress, type LvsError } from '#base';
 import { loadLibc, type Libc, type NetlinkDebug } from '#netlink';
 import { Announcer, type StartTimer } from './announcement/announcer.ts';
 import { ResetQueue, type ResetPolicy } from './netfilter/reset-queue.ts';
-import { AddressClaimListener, claimsOfOthers } from './announcement/claim-listener.ts';
+import { AddressOwnerListener, withoutOwnAnnouncements } from './announcement/claim-listener.ts';
 import { RingSets } from './netfilter/ring-sets.ts';
 import { BfdPorts } from './own-tables/bfd-ports.ts';
 import { RingTable } from './own-tables/ring-table.ts';
-import { ServiceTable } from './own-tables/service-table.ts';
+import { NftablesServiceTable } from './own-tables/service-table.ts';
 import { NativeFirewalls } from './netfilter/native-firewalls.ts';
 import { NftablesClient } from './netfilter/nftables-client.ts';
 import { Netfilter } from './netfilter/netfilter.ts';
@@ -60,7 +60,7 @@ export interface HostNetworkOptions {
 export interface HostNetwork {
   readonly routes: Pick<
     RouteClient,
-    'hasRoute' | 'listAllNeighbours' | 'listNodePaths' | 'listRoutes' | 'listUnresolved'
+    'hasRoute' | 'listAllNeighbours' | 'listNodePaths' | 'listRoutes' | 'listUnresolvedNeighbours'
   >;
   /**
    * What the rules of other programs do. Our own rules are read and written by the methods below, because routing and
@@ -68,12 +68,7 @@ export interface HostNetwork {
    */
   readonly netfilter: Pick<
     Netfilter,
-    | 'denyingChains'
-    | 'inputFirewalls'
-    | 'needsTrackedPeers'
-    | 'otherFirewalls'
-    | 'reread'
-    | 'unreadableTables'
+    'denyingChains' | 'inputFirewalls' | 'needsTrackedSync' | 'otherFirewalls' | 'reread' | 'unreadableTables'
   >;
   readonly sysctls: Pick<SysctlFolder, 'apply' | 'isDefending' | 'read'>;
   /** Moves the source port of BIRD's BFD packets into the range that RFC 5881 requires. */
@@ -107,13 +102,13 @@ export interface HostNetwork {
   probeNeighbours(bindings: readonly VipBinding[]): void;
   /** Deletes these addresses from the neighbour table, so that the next packet for one waits until a host replies. */
   deleteNeighbours(bindings: readonly VipBinding[]): void;
-  /** Probes for duplicates of addresses that this host has bound. `receiveAddressClaims` has the replies a moment later. */
+  /** Probes for duplicates of addresses that this host has bound. `receiveAddressAnnouncements` has the replies a moment later. */
   probeDuplicates(bindings: readonly VipBinding[]): void;
   /**
    * Returns the addresses that other hosts have shown as theirs since the last call, by ARP or neighbour advertisement,
    * each with that host's hardware address. The first call starts listening.
    */
-  receiveAddressClaims(isOwnIp: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
+  receiveAddressAnnouncements(isOwnIp: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string>;
   /**
    * Returns the rules in our chains, or undefined if no set of rules would render these chains. Cheap while nothing
    * changes.
@@ -167,7 +162,7 @@ export interface HostNetwork {
    * Notices when another program deletes addresses, routes or policy rules, and restores the routing that was set up
    * here.
    */
-  readonly routingGuard: Pick<RoutingGuard, 'keep' | 'poll' | 'restore'>;
+  readonly routingGuard: Pick<RoutingGuard, 'registerSetUp' | 'poll' | 'restore'>;
   /** The conntrack entries of SNAT and of VRRP. */
   readonly conntrack: ConntrackTable;
   /** Like `keepVrrpRelayRoutes`, for the ring of directors that relays the packets of routed VIPs. */
@@ -192,13 +187,13 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
   const routes = RouteClient.open(socket);
   const nftables = new NftablesClient(socket);
   const probe = openRuleChangeProbe({ ...socket, nftables });
-  const table = new ServiceTable(nftables);
+  const table = new NftablesServiceTable(nftables);
   const ringTable = new RingTable(nftables);
   const intercepts = new InterceptRoutes(libc, routes.guard);
   let resetQueue = options.queuesResets === true ? ResetQueue.open(libc) : undefined;
   const netfilter = openNetfilter(options, { probe, nftables }, resetQueue !== undefined);
   const announcer = new Announcer({ libc, ...(options.startTimer && { startTimer: options.startTimer }) });
-  const claims = new AddressClaimListener(libc);
+  const claims = new AddressOwnerListener(libc);
   const sysctls = new SysctlFolder(options.sysctlRoot);
   const conntrack = new ConntrackTable(socket);
   const ringSets = new RingSets(socket);
@@ -208,7 +203,11 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
     const desired = bindings.filter((binding) => binding.announce);
     return desired.length === 0
       ? new Map<VipBinding, LvsError>()
-      : announcer.announce(desired, routes.listLinks(), mayMove ? () => listBound(routes) : undefined);
+      : announcer.announce(
+          desired,
+          routes.listLinks(),
+          mayMove ? () => listBoundAddresses(routes) : undefined,
+        );
   };
 
   return {
@@ -229,9 +228,11 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
     ringSets,
     ringTable,
     probeDuplicates: (bindings) => announcer.probe(bindings, routes.listLinks()),
-    receiveAddressClaims: (isOwnIp) => {
-      const addressClaims = claims.read(isOwnIp);
-      return addressClaims.size === 0 ? addressClaims : claimsOfOthers(addressClaims, routes.listLinks());
+    receiveAddressAnnouncements: (isOwnIp) => {
+      const wantedAddresses = claims.read(isOwnIp);
+      return wantedAddresses.size === 0
+        ? wantedAddresses
+        : withoutOwnAnnouncements(wantedAddresses, routes.listLinks());
     },
     routes,
     netfilter,
@@ -283,17 +284,19 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
 interface RuleWriters {
   readonly netfilter: Netfilter;
   readonly nftables: NftablesClient;
-  readonly table: ServiceTable;
+  readonly table: NftablesServiceTable;
   readonly intercepts: InterceptRoutes;
   readonly conntrack: ConntrackTable;
   readonly sysctls: SysctlFolder;
 }
 
 /**
- * Corrects what was read from a firewall's rules, because their effect depends on whether conntrack picks connections
- * up in the middle (`nf_conntrack_tcp_loose`). `AdmitsOnlyNew` is kept only if conntrack does so and has zones, because
- * we cannot serve such a firewall otherwise. If conntrack does not pick connections up, a firewall that drops INVALID
- * packets drops every connection that began on another host (`DropsUnknown`).
+ * Corrects the state rules that were read from firewalls. Their effect depends on whether conntrack picks up
+ * connections in the middle (`nf_conntrack_tcp_loose`).
+ * - `AdmitsOnlyNew` is kept only if conntrack picks them up and has zones. Otherwise we cannot work with such a
+ *   firewall.
+ * - `DropsUnknown` is added if conntrack does not pick them up and a firewall drops INVALID packets. That firewall then
+ *   drops every connection that began on another host.
  */
 function adjustStateRules(
   found: readonly FirewallStateRule[],
@@ -397,7 +400,7 @@ function openNetfilter(
 }
 
 /** Lists the host's addresses. It runs in a timer, so it ignores a netlink error, which the next reconcile reports. */
-function listBound(routes: RouteClient): readonly Pick<VipBinding, 'vip' | 'device'>[] {
+function listBoundAddresses(routes: RouteClient): readonly Pick<VipBinding, 'vip' | 'device'>[] {
   try {
     return routes.listAddresses().map(({ ip, device }) => ({ vip: ip, device }));
   } catch (error) {

@@ -16,7 +16,7 @@
  */
 
 /** The bits in which Calico and kube-router note the results of network policies. */
-export const policyBits = 0x1f0000;
+export const networkPolicyBits = 0x1f0000;
 
 export const serviceMarkBase = 0x40000000;
 /** The bits that all marks of services have in common. The other 16 hold a number. */
@@ -56,7 +56,7 @@ export const sourceNatMarks = {
 export const ownClientMark = 0x60000006;
 
 /** Makes this host reject a routed packet that is meant for transparent caches, while none of them is up. */
-export const refusedMark = 0x60000007;
+export const noCacheMark = 0x60000007;
 
 /** Marks for the packets of routed VIPs, which directors relay around a ring; see `ring-rules.ts`. */
 export const ringMarks = {
@@ -81,7 +81,7 @@ export function isInterceptMark(mark: number): boolean {
 export const legacyMarkBase = 0x4c560000;
 
 /** All marks of version 0.1.0, as value and mask. A service that has been in use since then keeps its mark. */
-export const legacyMarks = `${formatMark(legacyMarkBase)}/0xffff0000`;
+export const legacyMarkRange = `${formatMark(legacyMarkBase)}/0xffff0000`;
 
 export const legacyVrrpRelayMarks = { onward: 0x4c56fffd, here: 0x4c56fffe, lost: 0x4c56ffff } as const;
 
@@ -115,6 +115,6 @@ export const markPurposes: readonly (readonly [marks: string, purpose: string, f
     'Routes the packet to the IPVS service of its caches.',
     'transparent caches',
   ],
-  [formatMark(refusedMark), 'Rejects it while no cache is up.', 'the same'],
-  [legacyMarks, 'Selects an IPVS service that has run since version 0.1.0.', 'an upgrade'],
+  [formatMark(noCacheMark), 'Rejects it while no cache is up.', 'the same'],
+  [legacyMarkRange, 'Selects an IPVS service that has run since version 0.1.0.', 'an upgrade'],
 ];

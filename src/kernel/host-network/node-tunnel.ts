@@ -27,7 +27,7 @@ export interface NodeTunnel {
    * @returns the names of the parts that were missing
    * @throws LvsError LVS_KERNEL_REFUSED, LVS_KERNEL_PERMISSION, LVS_NETFILTER_UNAVAILABLE
    */
-  keep(): readonly string[];
+  ensureSetup(): readonly string[];
   /** Removes the tunnel's rules and configuration from the host. */
   remove(): void;
   /** Idempotent. Leaves the tunnel as it is. */
@@ -49,20 +49,20 @@ export function openNodeTunnel({ mtu, directors = [], debug, ...options }: NodeT
   const sysctls = new SysctlFolder();
   const readSysctls = (paths: Iterable<string>) => sysctls.read(paths);
   let observedMtu = ethernetMtu;
-  let isFirst = true;
+  let isFirstCall = true;
 
   return {
-    keep: () => {
+    ensureSetup: () => {
       const missing: string[] = [];
       // The tunnel device needs a loose reverse path filter (`rp_filter`), which another program may have made strict
       // again.
-      if (routes.pollChanged() || isFirst || !isRpFilterLoose({ readSysctls })) {
+      if (routes.pollChanged() || isFirstCall || !isRpFilterLoose({ readSysctls })) {
         missing.push(...routes.keepTunnelEnds(readSysctls));
         const links = routes.listLinks();
         const uplinks = computeUplinks(links, routes.listAddresses(links));
         observedMtu = Math.min(ethernetMtu, ...uplinks.map((uplink) => uplink.mtu));
       }
-      isFirst = false;
+      isFirstCall = false;
       if (rules.keep({ mtu: mtu ?? observedMtu, directors })) missing.push('iptables rules');
       return missing;
     },

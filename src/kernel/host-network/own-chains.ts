@@ -285,10 +285,12 @@ export const nftablesChains = {
   }),
 };
 
-const stems = new Set(Object.values(iptablesChains).map(({ name }) => name.replace(/-\d+$/, '')));
+const baseChainNames = new Set(Object.values(iptablesChains).map(({ name }) => name.replace(/-\d+$/, '')));
 
 /** Releases since 0.7.0 remove every chain with this prefix that they do not need, so later ones can choose any name. */
 const reservedPrefix = 'LVSOP1-';
 
 /** An iptables chain of ours, in any table. */
-export const ownChainPattern = new RegExp(`^(?:(?:${[...stems].join('|')})(?:-\\d+)?$|${reservedPrefix})`);
+export const ownChainPattern = new RegExp(
+  `^(?:(?:${[...baseChainNames].join('|')})(?:-\\d+)?$|${reservedPrefix})`,
+);

@@ -16,7 +16,7 @@ export {
   listChangedAddresses,
   rulesOfVip,
   findMark,
-  withHostWide,
+  withHostWideRules,
   withLazyLists,
 } from './rules/packet-rules.ts';
 export {
@@ -48,12 +48,12 @@ export {
 } from './marks.ts';
 export { coversNodePaths } from './routes/node-path-cover.ts';
 export {
-  isAnnouncedOn,
+  isAnnouncingDevice,
   isOwnAddress,
   routedVipDevice,
   syncGroup,
   vipAddressProtocol,
-  withdrawnVipDevice,
+  withdrawnVipLoopback,
   type DefaultRoute,
   type DirectTracking,
   type HostChain,

@@ -15,7 +15,7 @@ export interface SysctlOutcome {
  * The sysctls of the IPVS defence strategies against floods, such as `drop_entry`. 0 is off, 1 is on when memory is
  * short, 2 is the same while the kernel has switched it on, and 3 is always on.
  */
-const kernelSwitchedPaths = new Set<string>(defencePaths);
+const defencePathSet = new Set<string>(defencePaths);
 const ipv6Forwarding = 'net/ipv6/conf/all/forwarding';
 
 /** Reads and writes sysctls below a folder: `/proc/sys`, or the host's as mounted in a container. */
@@ -90,7 +90,7 @@ export class SysctlFolder {
   #read(path: string): string | undefined {
     const value = this.#readText(path);
     // The kernel itself changes a defence setting from 1 to 2 while the strategy is active, and back. That is no drift.
-    return value === '2' && kernelSwitchedPaths.has(path) ? '1' : value;
+    return value === '2' && defencePathSet.has(path) ? '1' : value;
   }
 
   #readText(path: string): string | undefined {

@@ -67,7 +67,7 @@ export function renderTunnelRules({ mtu, directors }: TunnelSettings, family: Ip
 
 /** Keeps the tunnel rules in place, because a starting firewall often flushes the rules of all programs. */
 export class TunnelRules {
-  readonly #commands: Pick<IptablesCommands, 'readChains' | 'replace'>;
+  readonly #commands: Pick<IptablesCommands, 'readChains' | 'writeNow'>;
   readonly #probe: Pick<RuleChangeProbe, 'fingerprint'>;
   /**
    * nft is tried first: every kernel in a cluster has nf_tables, whatever the host uses, and it needs only
@@ -83,7 +83,7 @@ export class TunnelRules {
     | undefined;
 
   constructor(
-    commands: Pick<IptablesCommands, 'readChains' | 'replace'>,
+    commands: Pick<IptablesCommands, 'readChains' | 'writeNow'>,
     probe: Pick<RuleChangeProbe, 'fingerprint'>,
   ) {
     this.#commands = commands;
@@ -121,7 +121,7 @@ export class TunnelRules {
 
   #replace(desired: FamilyTables): void {
     try {
-      this.#commands.replace(this.#backend, desired, this.#read());
+      this.#commands.writeNow(this.#backend, desired, this.#read());
     } catch (error) {
       if (!isLvsError(error, 'LVS_NETFILTER_UNAVAILABLE') || this.#backend === 'legacy') throw error;
       this.#backend = 'legacy';

@@ -132,8 +132,9 @@ export interface PacketRules {
   readonly remotePorts?: readonly PortSpan[];
   readonly mssClamps: readonly MssClamp[];
   /**
-   * Ports of `sourceNat` that are not relayed. Some have DR or TUN real servers too: conntrack sees no response of such a
-   * server, so its connections would count as unknown and be reset. Others are on the node's own address.
+   * The ports of `sourceNat` whose connections are not relayed after a failover. There are two kinds. A port that also
+   * has DR or TUN servers is not relayed, because conntrack sees no responses of those servers, so their connections
+   * would count as unknown and be reset. A port on the node's own address is not relayed either.
    * @default none
    */
   readonly mixed?: readonly PortSpan[];
@@ -203,8 +204,8 @@ export interface PacketRules {
   /** The control ports of `ip_vs_ftp`. Their VIPs admit its data connections. @default none */
   readonly ftp?: readonly PortSpan[];
   /**
-   * The traffic for transparent caches, in order of precedence: a packet goes to the first entry that matches it. @default
-   * none
+   * The traffic for transparent caches, in order of precedence: a packet goes to the first entry that matches it.
+   * @default none
    */
   readonly interceptions?: readonly Interception[];
   /**
@@ -386,13 +387,14 @@ export function isOwnAddress({ protocol }: Pick<ObservedAddress, 'protocol'>, is
 /** The dummy device for routed VIPs. */
 export const routedVipDevice = 'lvs0';
 /**
- * Holds routed VIPs while they are withdrawn, so that routers choose other directors. BGP speakers watch only `lvs0`.
+ * The loopback device holds routed VIPs while they are withdrawn. BGP speakers watch only `lvs0`, so routers then
+ * choose other directors.
  */
-export const withdrawnVipDevice = 'lo';
+export const withdrawnVipLoopback = 'lo';
 
 /** Whether the VIPs of a device are announced to neighbours. Otherwise they are reached through routers. */
-export function isAnnouncedOn(device: string): boolean {
-  return device !== routedVipDevice && device !== withdrawnVipDevice;
+export function isAnnouncingDevice(device: string): boolean {
+  return device !== routedVipDevice && device !== withdrawnVipLoopback;
 }
 
 /** A link with the subnets that are on it: where a VIP of one of these subnets is bound and announced. */

@@ -86,7 +86,7 @@ function hasLookupTable({ scheduler }: VirtualServiceConfig): boolean {
 interface BulkService {
   readonly operation: Extract<IpvsOperation, { type: 'addVirtualService' }>;
   readonly index: number;
-  realServers: number;
+  realServerCount: number;
   lastIndex: number;
 }
 
@@ -95,13 +95,13 @@ function findBulkServices(operations: readonly IpvsOperation[]): ReadonlyMap<str
   operations.forEach((operation, index) => {
     if (operation.type === 'addVirtualService' && hasLookupTable(operation.config)) {
       const key = formatVirtualServiceKey(operation.service);
-      candidates.set(key, { operation, index, realServers: 0, lastIndex: index });
+      candidates.set(key, { operation, index, realServerCount: 0, lastIndex: index });
     } else if (candidates.size > 0) {
       const key = formatVirtualServiceKey(operation.service);
       const candidate = candidates.get(key);
       if (candidate === undefined) return;
       if (operation.type === 'addRealServer') {
-        candidate.realServers += 1;
+        candidate.realServerCount += 1;
         candidate.lastIndex = index;
       } else {
         // Any other operation on a new service is unusual, so keep the caller's order exactly.
@@ -110,6 +110,6 @@ function findBulkServices(operations: readonly IpvsOperation[]): ReadonlyMap<str
     }
   });
   for (const [key, candidate] of candidates)
-    if (candidate.realServers < minBulkRealServers) candidates.delete(key);
+    if (candidate.realServerCount < minBulkRealServers) candidates.delete(key);
   return candidates;
 }

@@ -11,7 +11,7 @@ import { orderRequests } from './bulk-load.ts';
 import { decodeInfo, decodeTimeouts, encodeTimeouts } from './codec/config-codec.ts';
 import { decodeSyncDaemon, encodeSyncDaemon, encodeSyncDaemonKey } from './codec/daemon-codec.ts';
 import { ipvsNames } from './codec/debug-names.ts';
-import { IpvsFamily } from './family.ts';
+import { IpvsNetlinkFamily } from './family.ts';
 import { dumpVirtualServices, observeRealServers, observeTable } from './observe.ts';
 import { isSchedulerAvailable } from './scheduler-probe.ts';
 import { explainMissingScheduler } from './explain-rejection.ts';
@@ -61,13 +61,14 @@ export interface ApplyOptions {
  */
 export class IpvsClient {
   readonly #connection: NetlinkConnection;
-  readonly #family: IpvsFamily;
+  /** The generic netlink family of IPVS, through which all requests go. It is no IP family. */
+  readonly #family: IpvsNetlinkFamily;
   /** Schedulers that are known to be loaded, so that no request for them waits for modprobe. */
   readonly #loadedSchedulers = new Set(['none']);
 
   private constructor(connection: NetlinkConnection) {
     this.#connection = connection;
-    this.#family = new IpvsFamily(connection);
+    this.#family = new IpvsNetlinkFamily(connection);
   }
 
   /** @throws LvsError LVS_IPVS_UNAVAILABLE, LVS_NETLINK_SOCKET, LVS_KERNEL_PERMISSION */
@@ -248,7 +249,7 @@ export class IpvsClient {
   }
 
   /** Sets the counters of one service, or of all and the totals, to zero. @throws LvsError LVS_KERNEL_REFUSED */
-  zero(service?: VirtualServiceKey): void {
+  zeroCounters(service?: VirtualServiceKey): void {
     this.#family.request({
       command: IPVS_CMD_ZERO,
       operation: 'IPVS_CMD_ZERO',

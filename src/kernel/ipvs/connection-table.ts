@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { readTableEntry, type ConnectionTableEntry } from './proc/table-entry.ts';
+import { parseConnectionEntry, type ConnectionTableEntry } from './proc/table-entry.ts';
 
 /**
  * A read(2) of a file in /proc returns at most the lines that fit into a page (seq_read_iter in fs/seq_file.c). readv(2)
@@ -11,7 +11,7 @@ const maxPieces = 1024;
 const bytesPerRead = 32 * 1024;
 
 /** Splits the rest of a buffer for readv(2). */
-export function listPieces(buffer: Buffer, start: number): Buffer[] {
+export function splitForReadv(buffer: Buffer, start: number): Buffer[] {
   const pieces: Buffer[] = [];
   for (let at = start; at < buffer.length && pieces.length < maxPieces; at += pieceBytes)
     pieces.push(buffer.subarray(at, at + pieceBytes));
@@ -31,10 +31,10 @@ export async function* readConnectionTable(
   const buffer = Buffer.allocUnsafe(bytesPerRead);
   await using file = await open(path);
   for (let rest = ''; ;) {
-    const { bytesRead } = await file.readv(listPieces(buffer, 0));
+    const { bytesRead } = await file.readv(splitForReadv(buffer, 0));
     if (bytesRead === 0) return;
     const lines = (rest + buffer.toString('latin1', 0, bytesRead)).split('\n');
     rest = lines.pop() ?? '';
-    yield lines.flatMap((line) => readTableEntry(line) ?? []);
+    yield lines.flatMap((line) => parseConnectionEntry(line) ?? []);
   }
 }

@@ -7,7 +7,7 @@ import type { IpvsOperation } from './types.ts';
  * Explains what the errno means for this operation (net/netfilter/ipvs/ip_vs_ctl.c), if that is more specific than its
  * name. Other errors are returned unchanged.
  */
-export function explainRejection(error: LvsError, operation: IpvsOperation): LvsError {
+export function explainIpvsError(error: LvsError, operation: IpvsOperation): LvsError {
   const explanation = explanationOf(error, operation);
   if (explanation === undefined) return error;
   const { code, summary, hint } = explanation;

@@ -27,7 +27,7 @@ export interface IpvsCommand {
  * fails with ENOENT, which also means "no such real server" and "no such scheduler". So an ENOENT is trusted only after
  * the id has been looked up again.
  */
-export class IpvsFamily {
+export class IpvsNetlinkFamily {
   readonly #connection: NetlinkConnection;
   #id: number;
 
@@ -39,7 +39,7 @@ export class IpvsFamily {
 
   /** @throws LvsError as `NetlinkConnection.request` does, LVS_IPVS_UNAVAILABLE */
   request<T>(command: IpvsCommand, decode?: (attributes: AttributeReader) => T | undefined): T[] {
-    return this.#retryStale(() =>
+    return this.#retryIfIdStale(() =>
       this.#connection.request(this.#message(command), (message) => decode?.(attributesOf(message, command))),
     );
   }
@@ -47,11 +47,11 @@ export class IpvsFamily {
   /** @throws LvsError as `NetlinkConnection.dump` does, LVS_IPVS_UNAVAILABLE */
   dump<T>(
     command: IpvsCommand,
-    decode: (attributes: AttributeReader, datagram: number) => T | undefined,
+    decode: (attributes: AttributeReader, datagramIndex: number) => T | undefined,
   ): T[] {
-    return this.#retryStale(() =>
-      this.#connection.dump(this.#message(command), (message, datagram) =>
-        decode(attributesOf(message, command), datagram),
+    return this.#retryIfIdStale(() =>
+      this.#connection.dump(this.#message(command), (message, datagramIndex) =>
+        decode(attributesOf(message, command), datagramIndex),
       ),
     );
   }
@@ -76,7 +76,7 @@ export class IpvsFamily {
     };
   }
 
-  #retryStale<T>(attempt: () => T): T {
+  #retryIfIdStale<T>(attempt: () => T): T {
     try {
       return attempt();
     } catch (error) {

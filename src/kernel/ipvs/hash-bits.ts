@@ -16,7 +16,7 @@ export function readHashBits(): number | undefined {
 }
 
 /** Reads the present number of buckets from the heading of the table. */
-export function readHashSize(): number {
+export function readHashBucketCount(): number {
   const heading = Buffer.alloc(80);
   const file = openSync('/proc/net/ip_vs', 'r');
   try {

@@ -8,6 +8,6 @@
  */
 export { IpvsClient, type IpvsClientOptions } from './client.ts';
 export type { OperationOutcome } from './retry-rejected.ts';
-export { listPieces, readConnectionTable, type ReadConnectionTable } from './connection-table.ts';
-export { readHashBits, readHashSize, recommendedHashBits } from './hash-bits.ts';
+export { splitForReadv, readConnectionTable, type ReadConnectionTable } from './connection-table.ts';
+export { readHashBits, readHashBucketCount, recommendedHashBits } from './hash-bits.ts';
 export * from './pure.ts';

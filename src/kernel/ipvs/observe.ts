@@ -1,5 +1,5 @@
 import { LvsError } from '#base';
-import type { IpvsCommand, IpvsFamily } from './family.ts';
+import type { IpvsCommand, IpvsNetlinkFamily } from './family.ts';
 import { decodeRealServer } from './codec/real-server-codec.ts';
 import {
   formatRealServerKey,
@@ -38,7 +38,7 @@ type RealServers = ReadonlyMap<string, ObservedRealServer>;
  * service that was added or deleted meanwhile is not reported in part.
  * @throws LvsError LVS_NETLINK_INTERRUPTED when other programs change the table faster than it can be read
  */
-export function observeTable(family: IpvsFamily, wantStats: boolean): IpvsTable {
+export function observeTable(family: IpvsNetlinkFamily, wantStats: boolean): IpvsTable {
   let services = dumpVirtualServices(family, wantStats);
   const realServers = new Map<string, RealServers>();
   for (let attempt = 1; attempt <= maxAttempts; attempt++) {
@@ -60,7 +60,7 @@ export function observeTable(family: IpvsFamily, wantStats: boolean): IpvsTable 
  * @throws LvsError LVS_NETLINK_INTERRUPTED when other programs change the service faster than it can be read
  */
 export function observeRealServers(
-  family: IpvsFamily,
+  family: IpvsNetlinkFamily,
   service: VirtualServiceKey,
   wantStats: boolean,
 ): RealServers {
@@ -75,7 +75,7 @@ export function observeRealServers(
 }
 
 export function dumpVirtualServices(
-  family: IpvsFamily,
+  family: IpvsNetlinkFamily,
   wantStats: boolean,
 ): Map<string, DecodedVirtualService> {
   const services = family.dump(
@@ -97,7 +97,11 @@ interface RealServerDump {
   readonly isAtomic: boolean;
 }
 
-function dumpRealServers(family: IpvsFamily, service: VirtualServiceKey, wantStats: boolean): RealServerDump {
+function dumpRealServers(
+  family: IpvsNetlinkFamily,
+  service: VirtualServiceKey,
+  wantStats: boolean,
+): RealServerDump {
   const serviceFamily = virtualServiceFamily(service);
   const command: IpvsCommand = {
     command: IPVS_CMD_GET_DEST,

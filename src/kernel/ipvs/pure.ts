@@ -45,4 +45,4 @@ export { encodeSyncMessage, readSyncId } from './codec/sync-codec.ts';
 export { readProcConnections, readTotalConnections, type ProcConnections } from './proc/proc-connections.ts';
 export { procServiceName } from './proc/proc-names.ts';
 export { virtualServiceFamily } from './codec/virtual-service-codec.ts';
-export { asOpenConnection, readTableEntry, type ConnectionTableEntry } from './proc/table-entry.ts';
+export { asOpenConnection, parseConnectionEntry, type ConnectionTableEntry } from './proc/table-entry.ts';

@@ -1,8 +1,8 @@
 import type { LvsError } from '#base';
 import { errno } from '#netlink/pure';
 import type { ApplyStep } from './bulk-load.ts';
-import type { IpvsFamily } from './family.ts';
-import { explainRejection } from './explain-rejection.ts';
+import type { IpvsNetlinkFamily } from './family.ts';
+import { explainIpvsError } from './explain-rejection.ts';
 import { formatRealServerKey, formatVirtualServiceKey, type IpvsOperation } from './types.ts';
 import { classifyRejection } from './upsert.ts';
 
@@ -11,7 +11,7 @@ export type OperationOutcome = 'done' | LvsError;
 
 /**
  * A retry fails only if another program adds or deletes the entry in between. A few attempts are therefore enough,
- * unless it keeps doing so.
+ * unless that program keeps doing so.
  */
 const maxAttempts = 4;
 
@@ -23,11 +23,12 @@ const maxAttempts = 4;
  * executed again, so that the last one wins and the table ends up as requested. An operation on a real server may still
  * be reported as rejected if a later operation deleted its service.
  *
+ * @param family the connection to the generic netlink family of IPVS
  * @param errors one per step; undefined is success
- * @param outcomes by the caller's index, written here
+ * @param outcomes the outcome of each retried step is written into this array, at the step's `index`
  */
 export function retryRejected(
-  family: IpvsFamily,
+  family: IpvsNetlinkFamily,
   steps: readonly ApplyStep[],
   errors: readonly (LvsError | undefined)[],
   outcomes: OperationOutcome[],
@@ -50,7 +51,7 @@ export function retryRejected(
 }
 
 function retryOperation(
-  family: IpvsFamily,
+  family: IpvsNetlinkFamily,
   operation: IpvsOperation,
   firstRejection: LvsError | 'not tried' | undefined,
   createdLate: Set<string>,
@@ -77,7 +78,7 @@ function retryOperation(
     if (next.type === 'addVirtualService') createdLate.add(service);
     return { outcome: 'done', isExecuted };
   }
-  return { outcome: explainRejection(rejection, operation), isExecuted };
+  return { outcome: explainIpvsError(rejection, operation), isExecuted };
 }
 
 /** Returns the services for which the order of operations in this batch affects the outcome. */

@@ -1,6 +1,6 @@
 import { isLvsError } from '#base';
 import { errno } from '#netlink';
-import type { IpvsFamily } from './family.ts';
+import type { IpvsNetlinkFamily } from './family.ts';
 import type { VirtualServiceConfig, VirtualServiceKey } from './types.ts';
 import { IPVS_CMD_DEL_SERVICE, IPVS_CMD_NEW_SERVICE } from './codec/uapi.ts';
 import { encodeVirtualService, encodeVirtualServiceKey } from './codec/virtual-service-codec.ts';
@@ -16,7 +16,7 @@ const probeMark = 0x4c560000;
  * IPv4 service on an unused mark is created and deleted at once.
  * @throws LvsError for every other kernel error
  */
-export function isSchedulerAvailable(family: IpvsFamily, name: string): boolean {
+export function isSchedulerAvailable(family: IpvsNetlinkFamily, name: string): boolean {
   const ipv6Errno = tryAddService(
     family,
     { kind: 'mark', family: 'IPv6', mark: probeMark },
@@ -37,7 +37,7 @@ export function isSchedulerAvailable(family: IpvsFamily, name: string): boolean 
   return true;
 }
 
-function deleteProbe(family: IpvsFamily, key: VirtualServiceKey): void {
+function deleteProbe(family: IpvsNetlinkFamily, key: VirtualServiceKey): void {
   family.request({
     command: IPVS_CMD_DEL_SERVICE,
     operation: 'IPVS_CMD_DEL_SERVICE',
@@ -45,7 +45,7 @@ function deleteProbe(family: IpvsFamily, key: VirtualServiceKey): void {
   });
 }
 
-function tryToDeleteProbe(family: IpvsFamily, key: VirtualServiceKey): void {
+function tryToDeleteProbe(family: IpvsNetlinkFamily, key: VirtualServiceKey): void {
   try {
     deleteProbe(family, key);
   } catch (error) {
@@ -54,7 +54,11 @@ function tryToDeleteProbe(family: IpvsFamily, key: VirtualServiceKey): void {
 }
 
 /** Returns the errno of a NEW_SERVICE that is expected to fail, or 0 if it succeeded. */
-function tryAddService(family: IpvsFamily, key: VirtualServiceKey, config: VirtualServiceConfig): number {
+function tryAddService(
+  family: IpvsNetlinkFamily,
+  key: VirtualServiceKey,
+  config: VirtualServiceConfig,
+): number {
   try {
     family.request({
       command: IPVS_CMD_NEW_SERVICE,

@@ -18,34 +18,34 @@ export class AttributeReader {
   readonly #view: DataView;
   readonly #end: number;
   readonly #context: string;
-  #next: number;
-  #start = 0;
+  #nextOffset: number;
+  #payloadStart = 0;
   #length = 0;
   #type = 0;
 
   /** @param context names the sequence in errors, such as `IPVS_CMD_ATTR_SERVICE`. */
   constructor(view: DataView, start: number, end: number, context: string) {
     this.#view = view;
-    this.#next = start;
+    this.#nextOffset = start;
     this.#end = end;
     this.#context = context;
   }
 
   next(): boolean {
-    const left = this.#end - this.#next;
+    const bytesLeft = this.#end - this.#nextOffset;
     // Fewer bytes than a header can only be padding; the kernel's nla_ok() stops here too.
-    if (left < NLA_HDRLEN) return false;
-    const length = this.#view.getUint16(this.#next, isLittleEndianHost);
-    if (length < NLA_HDRLEN || length > left) {
+    if (bytesLeft < NLA_HDRLEN) return false;
+    const length = this.#view.getUint16(this.#nextOffset, isLittleEndianHost);
+    if (length < NLA_HDRLEN || length > bytesLeft) {
       throw new LvsError(
         'LVS_NETLINK_TRUNCATED',
-        `${this.#context}: an attribute claims ${length} bytes where ${left} are left.`,
+        `${this.#context}: an attribute claims ${length} bytes where ${bytesLeft} are left.`,
       );
     }
-    this.#type = this.#view.getUint16(this.#next + 2, isLittleEndianHost) & NLA_TYPE_MASK;
-    this.#start = this.#next + NLA_HDRLEN;
+    this.#type = this.#view.getUint16(this.#nextOffset + 2, isLittleEndianHost) & NLA_TYPE_MASK;
+    this.#payloadStart = this.#nextOffset + NLA_HDRLEN;
     this.#length = length - NLA_HDRLEN;
-    this.#next += netlinkAlign(length);
+    this.#nextOffset += netlinkAlign(length);
     return true;
   }
 
@@ -61,43 +61,43 @@ export class AttributeReader {
 
   u8(name: string): number {
     this.#expect(name, 1);
-    return this.#view.getUint8(this.#start);
+    return this.#view.getUint8(this.#payloadStart);
   }
 
   u16(name: string): number {
     this.#expect(name, 2);
-    return this.#view.getUint16(this.#start, isLittleEndianHost);
+    return this.#view.getUint16(this.#payloadStart, isLittleEndianHost);
   }
 
   u16be(name: string): number {
     this.#expect(name, 2);
-    return this.#view.getUint16(this.#start, false);
+    return this.#view.getUint16(this.#payloadStart, false);
   }
 
   u32(name: string): number {
     this.#expect(name, 4);
-    return this.#view.getUint32(this.#start, isLittleEndianHost);
+    return this.#view.getUint32(this.#payloadStart, isLittleEndianHost);
   }
 
   u32be(name: string): number {
     this.#expect(name, 4);
-    return this.#view.getUint32(this.#start, false);
+    return this.#view.getUint32(this.#payloadStart, false);
   }
 
   i32(name: string): number {
     this.#expect(name, 4);
-    return this.#view.getInt32(this.#start, isLittleEndianHost);
+    return this.#view.getInt32(this.#payloadStart, isLittleEndianHost);
   }
 
   u64(name: string): bigint {
     this.#expect(name, 8);
-    return this.#view.getBigUint64(this.#start, isLittleEndianHost);
+    return this.#view.getBigUint64(this.#payloadStart, isLittleEndianHost);
   }
 
   /** A view into the receive buffer; copy it to keep it. */
   bytes(name: string, expectedLength?: number): Uint8Array {
     if (expectedLength !== undefined) this.#expect(name, expectedLength);
-    return new Uint8Array(this.#view.buffer, this.#view.byteOffset + this.#start, this.#length);
+    return new Uint8Array(this.#view.buffer, this.#view.byteOffset + this.#payloadStart, this.#length);
   }
 
   /** Text up to the first NUL, which the kernel always sends. */
@@ -108,7 +108,7 @@ export class AttributeReader {
   }
 
   nested(name: string): AttributeReader {
-    return new AttributeReader(this.#view, this.#start, this.#start + this.#length, name);
+    return new AttributeReader(this.#view, this.#payloadStart, this.#payloadStart + this.#length, name);
   }
 
   /** Creates the error for an attribute that has the right length but an invalid value. */

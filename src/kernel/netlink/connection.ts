@@ -169,8 +169,8 @@ export class NetlinkConnection {
       for (const request of requests) this.#write(request, 0);
       this.#send();
       let hasError = false;
-      const note = ({ type }: MessageReader): void => void (hasError ||= type === NLMSG_ERROR);
-      return this.#receiveUntil(this.#sequence, note, firstSequence) !== 'overrun' && !hasError;
+      const noteError = ({ type }: MessageReader): void => void (hasError ||= type === NLMSG_ERROR);
+      return this.#receiveUntil(this.#sequence, noteError, firstSequence) !== 'overrun' && !hasError;
     });
   }
 

@@ -22,7 +22,10 @@ export interface AttributeName {
   readonly name: string;
   /** Set if the payload is itself a sequence of attributes. */
   readonly nested?: AttributeNames;
-  /** How to print a payload of the right length; `ip` is 4 or 16 bytes, IPv4 in the first 4 of 16 included. */
+  /**
+   * How to print the payload, if it has the right length. An `ip` has 4 or 16 bytes. If only the first 4 of 16 bytes
+   * are set, it is printed as IPv4.
+   */
   readonly as?: 'u8' | 'u16' | 'u16be' | 'u32' | 'text' | 'ip';
 }
 

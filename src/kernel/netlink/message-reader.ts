@@ -67,19 +67,19 @@ export class MessageReader {
   }
 
   u8(offset: number): number {
-    return this.#view.getUint8(this.#at(offset, 1));
+    return this.#view.getUint8(this.#checkedPosition(offset, 1));
   }
 
   u16(offset: number): number {
-    return this.#view.getUint16(this.#at(offset, 2), isLittleEndianHost);
+    return this.#view.getUint16(this.#checkedPosition(offset, 2), isLittleEndianHost);
   }
 
   u32(offset: number): number {
-    return this.#view.getUint32(this.#at(offset, 4), isLittleEndianHost);
+    return this.#view.getUint32(this.#checkedPosition(offset, 4), isLittleEndianHost);
   }
 
   i32(offset: number): number {
-    return this.#view.getInt32(this.#at(offset, 4), isLittleEndianHost);
+    return this.#view.getInt32(this.#checkedPosition(offset, 4), isLittleEndianHost);
   }
 
   /**
@@ -89,7 +89,7 @@ export class MessageReader {
    */
   attributes(headerLength: number, context: string): AttributeReader {
     const aligned = netlinkAlign(headerLength);
-    if (this.payloadLength < headerLength) this.#at(headerLength - 1, 1);
+    if (this.payloadLength < headerLength) this.#checkedPosition(headerLength - 1, 1);
     const start = Math.min(this.#start + NLMSG_HDRLEN + aligned, this.#start + this.#length);
     return new AttributeReader(this.#view, start, this.#start + this.#length, context);
   }
@@ -110,7 +110,7 @@ export class MessageReader {
     // The payload is an i32 error, then the request's header, then its body unless the socket requested capped acks.
     const requestLength = (this.flags & NLM_F_CAPPED) === 0 ? this.u32(4) : NLMSG_HDRLEN;
     // Checked before it is rounded up: netlinkAlign() is 32-bit arithmetic and turns a huge length negative.
-    this.#at(4, requestLength);
+    this.#checkedPosition(4, requestLength);
     const attributes = this.attributes(4 + netlinkAlign(requestLength), 'extended ack');
     while (attributes.next()) {
       if (attributes.type === NLMSGERR_ATTR_MSG) return attributes.string('NLMSGERR_ATTR_MSG');
@@ -123,7 +123,7 @@ export class MessageReader {
   }
 
   /** Returns the position of a field in the buffer, and throws if the field is not wholly inside the message. */
-  #at(offset: number, length: number): number {
+  #checkedPosition(offset: number, length: number): number {
     if (offset < 0 || offset + length > this.payloadLength) {
       throw new LvsError(
         'LVS_NETLINK_TRUNCATED',

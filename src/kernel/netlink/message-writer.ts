@@ -25,7 +25,7 @@ export class MessageWriter {
   #capacity = initialBytes;
   #length = 0;
   #messageStart = -1;
-  /** The key and the position of the bytes that `repeat` copies. */
+  /** The object whose bytes `repeatBytesOf` copies, and their position. */
   #subject: object | undefined;
   #subjectStart = 0;
   #subjectEnd = 0;
@@ -145,32 +145,32 @@ export class MessageWriter {
   }
 
   attributeU8(type: number, value: number): void {
-    const at = this.#word(type, 1);
+    const at = this.#beginSmallAttribute(type, 1);
     this.#view.setUint8(at, value);
   }
 
   attributeU16(type: number, value: number): void {
-    const at = this.#word(type, 2);
+    const at = this.#beginSmallAttribute(type, 2);
     this.#view.setUint16(at, value, isLittleEndianHost);
   }
 
   attributeU16be(type: number, value: number): void {
-    const at = this.#word(type, 2);
+    const at = this.#beginSmallAttribute(type, 2);
     this.#view.setUint16(at, value, false);
   }
 
   attributeU32(type: number, value: number): void {
-    const at = this.#word(type, 4);
+    const at = this.#beginSmallAttribute(type, 4);
     this.#view.setUint32(at, value, isLittleEndianHost);
   }
 
   attributeU32be(type: number, value: number): void {
-    const at = this.#word(type, 4);
+    const at = this.#beginSmallAttribute(type, 4);
     this.#view.setUint32(at, value, false);
   }
 
   attributeI32(type: number, value: number): void {
-    const at = this.#word(type, 4);
+    const at = this.#beginSmallAttribute(type, 4);
     this.#view.setInt32(at, value, isLittleEndianHost);
   }
 
@@ -197,11 +197,11 @@ export class MessageWriter {
   }
 
   /**
-   * Copies the bytes that were written for `subject`, if it is the last one passed to `remember`. In a table with many
-   * real servers, most requests begin like the previous one.
+   * Copies the bytes that were written for `subject`, if it is the last one passed to `rememberBytesOf`. In a table
+   * with many real servers, most requests begin like the previous one.
    * @returns whether the bytes were copied
    */
-  repeat(subject: object): boolean {
+  repeatBytesOf(subject: object): boolean {
     if (subject !== this.#subject) return false;
     const count = this.#subjectEnd - this.#subjectStart;
     this.#reserve(count);
@@ -211,17 +211,18 @@ export class MessageWriter {
   }
 
   /**
-   * Records the bytes written for `subject`, for `repeat`. They must not change until `reset`.
+   * Records the bytes written for `subject`, such as the key of a service, for `repeatBytesOf`. They must not change
+   * until `reset`.
    * @param start the offset of their first byte
    */
-  remember(subject: object, start: number): void {
+  rememberBytesOf(subject: object, start: number): void {
     this.#subject = subject;
     this.#subjectStart = start;
     this.#subjectEnd = this.#length;
   }
 
   /** The fast path for attributes of up to four bytes, which most are. @returns the offset for the value */
-  #word(type: number, payloadLength: number): number {
+  #beginSmallAttribute(type: number, payloadLength: number): number {
     const start = this.#length;
     this.#reserve(NLA_HDRLEN + 4);
     const view = this.#view;

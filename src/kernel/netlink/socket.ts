@@ -59,7 +59,7 @@ export class NetlinkSocket {
   static open(options: NetlinkSocketOptions): NetlinkSocket {
     const { libc } = options;
     const fd = inNetns(libc, options.netns, () =>
-      check(
+      throwIfFailed(
         libc,
         'socket',
         libc.socket(AF_NETLINK, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, options.protocol),
@@ -70,7 +70,7 @@ export class NetlinkSocket {
       // struct sockaddr_nl with port id 0: the kernel chooses one.
       const address = new Uint8Array(12);
       new DataView(address.buffer).setUint16(0, AF_NETLINK, isLittleEndianHost);
-      check(libc, 'bind', libc.bind(fd, address, address.length));
+      throwIfFailed(libc, 'bind', libc.bind(fd, address, address.length));
       socket.#setQueue(SO_RCVBUFFORCE, SO_RCVBUF, options.receiveQueueBytes ?? wantedReceiveQueueBytes);
       socket.#setQueue(SO_SNDBUFFORCE, SO_SNDBUF, wantedSendQueueBytes);
       // Both options only save bytes or add error text, so kernels without them still work.
@@ -86,7 +86,7 @@ export class NetlinkSocket {
 
   /** @throws LvsError LVS_NETLINK_SOCKET, for a batch larger than the send queue too (EMSGSIZE) */
   send(bytes: Uint8Array, length: number): void {
-    check(this.#libc, 'send', this.#libc.send(this.#fd, bytes, length, 0));
+    throwIfFailed(this.#libc, 'send', this.#libc.send(this.#fd, bytes, length, 0));
   }
 
   /**
@@ -154,22 +154,22 @@ export class NetlinkSocket {
  */
 export function inNetns<T>(libc: Libc, path: string | undefined, body: () => T): T {
   if (path === undefined) return body();
-  const originalNetns = check(
+  const originalNetns = throwIfFailed(
     libc,
     'open /proc/thread-self/ns/net',
     libc.openReadOnly('/proc/thread-self/ns/net'),
   );
   try {
-    const target = check(libc, `open ${path}`, libc.openReadOnly(path));
+    const target = throwIfFailed(libc, `open ${path}`, libc.openReadOnly(path));
     try {
-      check(libc, `setns ${path}`, libc.setns(target, CLONE_NEWNET));
+      throwIfFailed(libc, `setns ${path}`, libc.setns(target, CLONE_NEWNET));
     } finally {
       libc.close(target);
     }
     try {
       return body();
     } finally {
-      check(libc, 'setns back home', libc.setns(originalNetns, CLONE_NEWNET));
+      throwIfFailed(libc, 'setns back home', libc.setns(originalNetns, CLONE_NEWNET));
     }
   } finally {
     libc.close(originalNetns);
@@ -187,7 +187,7 @@ function inBackground(
   );
 }
 
-function check(libc: Libc, operation: string, result: number): number {
+function throwIfFailed(libc: Libc, operation: string, result: number): number {
   if (result >= 0) return result;
   throw socketError(operation, libc.errno());
 }

@@ -10,7 +10,7 @@ import {
   makeJoiningRing,
   openHostNetwork,
   routedVipDevice,
-  withHostWide,
+  withHostWideRules,
   type HostNetwork,
   type ObservedAddress,
   type PacketRules,
@@ -111,12 +111,12 @@ function programTable(
     const counts = { virtualServices: 0, realServers: 0 };
     const programServices = (): readonly IpvsOperation[] => {
       const restrictedOperations: IpvsOperation[] = [];
-      for (const part of saved.operationChunks) {
+      for (const operationChunk of saved.operationChunks) {
         // Other programs may already have services. If one of ours has the same key, the first reconcile decides.
         const missing =
           observed.size === 0
-            ? part
-            : part.filter(({ service }) => !observed.has(formatVirtualServiceKey(service)));
+            ? operationChunk
+            : operationChunk.filter(({ service }) => !observed.has(formatVirtualServiceKey(service)));
         const { now = [], later = [] } = Object.groupBy(missing, ({ service }) =>
           service.kind === 'address' && hasSourceRanges(saved.packetRules, service) ? 'later' : 'now',
         );
@@ -148,8 +148,9 @@ function programTable(
           try {
             return await finish();
           } finally {
-            // The services exist now, so the host's TCP resets that have waited in NFQUEUE meanwhile can be accepted.
-            network.issueVerdicts({ isCorrect: () => true, mayDrop: () => Promise.resolve(false) });
+            // The host's TCP resets have waited in NFQUEUE while the services were missing. The services exist now, so
+            // all resets are accepted.
+            network.issueVerdicts({ canPassReplies: () => true, mayDrop: () => Promise.resolve(false) });
             network.close();
             await lock.release();
           }
@@ -213,8 +214,8 @@ function programHost(
 
 /**
  * Writes the iptables rules. Routed VIPs also get the rules of the ring in which directors relay unknown connections.
- * Without them, this host would reset the connections that routers move here as soon as it has its VIPs. `record` is
- * the kind of sets in which this director records its own connections.
+ * Without them, this host would reset the connections that routers move here as soon as it has its VIPs.
+ * @param makeRing gets the kind of sets (nftables or ipsets) in which this director records its own connections
  */
 function applyRules(
   rules: PacketRules,
@@ -228,7 +229,7 @@ function applyRules(
       const ring = makeRing(network.ringTable.isAvailable ? 'Nftables' : 'Ipsets');
       if (ring.record === 'Ipsets') network.ringSets.create(families);
       else for (const family of families) network.ringTable.keep(ring, family);
-      network.applyPacketRules(withHostWide(rules, { ring }));
+      network.applyPacketRules(withHostWideRules(rules, { ring }));
       return;
     }
   } catch (error) {

@@ -42,8 +42,9 @@ export interface TableToRestore extends SavedHostState {
 const servicesPerChunk = 50;
 
 /**
- * Formats the table as JSON lines: its owner, the other host state, one line per service, and a checksum of all that.
- * It yields chunks, so that edits do not wait while thousands of real servers are written.
+ * Formats the table as JSON lines: its owner (the hostname and `origin`), the host's state besides IPVS, one line per
+ * service, and a checksum of all that. It yields chunks, so that edits do not wait while thousands of real servers are
+ * written.
  * @param origin identifies the director's source and configuration. A director with another origin ignores the table.
  */
 export function* formatSavedTable(
@@ -117,7 +118,7 @@ export function readSavedTable(stateDirectory: string, origin: string): TableRea
   if (!owner.ok) return { kind: 'Unreadable', reason: owner.reason };
   if (lines.pop() !== String(crc32(bytes.subarray(0, bytes.lastIndexOf('\n') + 1))))
     return { kind: 'Unreadable', reason: 'is damaged: it does not match its checksum' };
-  if (owner.value.host !== hostname() || withoutVersion(owner.value.origin) !== origin)
+  if (owner.value.host !== hostname() || withoutReleaseNumber(owner.value.origin) !== origin)
     return { kind: 'Foreign' };
   const [first] = lines;
   if (first === undefined) return { kind: 'None' };
@@ -133,8 +134,11 @@ export function readSavedTable(stateDirectory: string, origin: string): TableRea
   }
 }
 
-/** Version 0.1.0 wrote its own number into the origin. The format version alone decides whether a table can be used. */
-function withoutVersion(origin: string): string {
+/**
+ * Release 0.1.0 wrote its release number into the origin. That number is ignored, because the format version alone
+ * decides whether a table can be used.
+ */
+function withoutReleaseNumber(origin: string): string {
   return origin.replace('{"version":"0.1.0",', '{');
 }
 

@@ -36,11 +36,11 @@ export interface TableHead {
 export type SavedService = readonly [
   service: VirtualServiceKey,
   config: VirtualServiceConfig,
-  realServers: readonly EqualServers[],
+  realServers: readonly ServerRun[],
 ];
 
 /** A run of consecutive real servers with the same configuration. Their order matters to `sh` and `mh`. */
-type EqualServers = readonly [config: RealServerConfig, realServers: readonly RealServerKey[]];
+type ServerRun = readonly [config: RealServerConfig, realServers: readonly RealServerKey[]];
 
 /** The type of one item of a list in `PacketRules`, or of the field itself if it is no list. */
 type RuleItem<Name extends keyof PacketRules> =
@@ -56,7 +56,9 @@ const claims = list(object<RuleItem<'claims'>>({ ...span, sourceRanges: networks
 export const vipBindingSchema = object<VipBinding>({
   vip: ip,
   device: text,
+  // Whether neighbours are told of the VIP, by gratuitous ARP or a neighbour advertisement.
   announce: flag,
+  // Set if the VIP is bound twice: on an uplink, and on `lvs0`.
   isDual: optional(flag),
 });
 
@@ -68,10 +70,13 @@ export const vipBindingSchema = object<VipBinding>({
 const packetRules = object<Omit<PacketRules, 'ring'>>({
   vips: list(ip),
   claims,
+  // Ports with SNAT only for the clients in pod networks.
   podSourceNat: optional(claims),
+  // Ports that another director serves on the address of its node.
   remotePorts: optional(list(object<RuleItem<'remotePorts'>>(span))),
   sourceNat: list(object<RuleItem<'sourceNat'>>(span)),
   mssClamps: list(object<RuleItem<'mssClamps'>>({ vip: ip, ...ports, mss: number })),
+  // VIPs that other programs use too, and VIPs that leave their unclaimed ports to the host.
   sharedVips: optional(list(ip)),
   openVips: optional(list(ip)),
   // Ports whose clients bypass kube-proxy's firewall.
@@ -93,6 +98,7 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
   // Ports with NAT servers, and ports with only DR and TUN servers.
   tracked: optional(list(object<RuleItem<'tracked'>>(span))),
   direct: optional(list(object<RuleItem<'direct'>>(span))),
+  // Which packets of the `direct` ports get the conntrack state NEW.
   directTracking: optional(oneOf('None', 'Openings', 'Requests')),
   peers: optional(list(ip)),
   untrackedPeers: optional(list(ip)),
@@ -113,6 +119,7 @@ const packetRules = object<Omit<PacketRules, 'ring'>>({
       }),
     ),
   ),
+  // Whether IPVS reaches local pods through the macvlan interfaces `lvs-out` and `lvs-in`.
   hasNodePaths: optional(flag),
   hasLegacyMarks: optional(flag),
   // The other directors of the VRRP relay.

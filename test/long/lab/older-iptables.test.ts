@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { renderRuleTables } from '#host-network/pure';
 import {
-  toPlainTables,
+  fromPortableTables,
   withoutFragileMatches,
 } from '../../../src/kernel/host-network/rules/older-iptables.ts';
 import { formatRestore, parseSavedRules } from '../../../src/kernel/host-network/rules/saved-rules.ts';
@@ -53,7 +53,7 @@ for (const [family, command] of Object.entries(commands))
     ]);
     assert.deepEqual(await ask(), [undefined, undefined]);
 
-    await write(toPlainTables(tables));
+    await write(fromPortableTables(tables));
     const control = await saveAndRestore(director, command).then(ask, () => 'refused');
     assert.notDeepEqual(control, ['director', 'server1'], 'negative control: the rules of 0.4.0');
   });

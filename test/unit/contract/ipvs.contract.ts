@@ -455,10 +455,10 @@ function describeTheRest(given: Given): void {
     it('counters start at zero, in 64 bits, and can be set to zero', () => {
       const { client } = given();
       apply(client, ...additions([entry(web, {}, oneServer), entry(markService(5))]));
-      client.zero(web);
-      client.zero();
+      client.zeroCounters(web);
+      client.zeroCounters();
       assert.throws(
-        () => client.zero(markService(6)),
+        () => client.zeroCounters(markService(6)),
         (error) => isLvsError(error, 'LVS_KERNEL_REFUSED') && error.errno === 3,
       );
       const stats = client.observeTable({ stats: true });

@@ -4,7 +4,7 @@ import { readRuleTables } from '../../../src/kernel/host-network/rules/read-rule
 import { findDenyingChains } from '../../../src/kernel/host-network/firewall/host-firewall.ts';
 import { parseForeignTables } from '../../../src/kernel/host-network/firewall/foreign-tables.ts';
 import { formatRestore, parseSavedRules } from '../../../src/kernel/host-network/rules/saved-rules.ts';
-import { asOpenConnection, readTableEntry } from '../../../src/kernel/ipvs/proc/table-entry.ts';
+import { asOpenConnection, parseConnectionEntry } from '../../../src/kernel/ipvs/proc/table-entry.ts';
 import { readProcConnections, readTotalConnections } from '../../../src/kernel/ipvs/proc/proc-connections.ts';
 import { ipvsTableFingerprint } from '../../../src/kernel/ipvs/proc/proc-table.ts';
 import { NetworkMounts } from '../../../src/objects/manifests/network-mounts.ts';
@@ -70,7 +70,7 @@ describe('fuzzing /proc', () => {
     ip_vs_conn: (text) =>
       text
         .split('\n')
-        .flatMap((line) => readTableEntry(line) ?? [])
+        .flatMap((line) => parseConnectionEntry(line) ?? [])
         .map((one) => asOpenConnection(one)),
     ip_vs_stats: readTotalConnections,
   };

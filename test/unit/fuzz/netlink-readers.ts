@@ -1,7 +1,7 @@
 import { parseIpAddress } from '#base';
 import { NftablesClient } from '../../../src/kernel/host-network/netfilter/nftables-client.ts';
 import {
-  decodeServedConnection,
+  decodeNatConnection,
   decodeSourceNat,
   listSourceNatRequest,
 } from '../../../src/kernel/host-network/netfilter/conntrack-codec.ts';
@@ -29,7 +29,7 @@ export const netlinkReaders: Readonly<Record<string, (libc: Libc, procRoot: stri
   conntrack: (libc) =>
     NetlinkConnection.open({ libc, protocol: NETLINK_NETFILTER }).dump(
       listSourceNatRequest(true),
-      (message) => [decodeSourceNat(message), decodeServedConnection(message)],
+      (message) => [decodeSourceNat(message), decodeNatConnection(message)],
     ),
   nftables: (libc, procRoot) => {
     const client = new NftablesClient({ libc, procRoot });

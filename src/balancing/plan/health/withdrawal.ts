@@ -1,6 +1,6 @@
 import type { AddressPoolResource } from '#api';
 import { Caches, emptyMap, type IpAddress } from '#base';
-import { routedVipDevice, withdrawnVipDevice, type VipBinding } from '#host-network/pure';
+import { routedVipDevice, withdrawnVipLoopback, type VipBinding } from '#host-network/pure';
 import { ipSet } from '../addresses/ip-set.ts';
 import { vipOrMarkOf, createVipMatcher, type VipOrMark } from '../addresses/mark-allocation.ts';
 import type { AcceptedServices, Allocations, DesiredState, DesiredVirtualService } from '../types.ts';
@@ -27,7 +27,7 @@ const withVips = (desired: DesiredState, { vips }: Pick<DesiredState, 'vips'>): 
 });
 
 /**
- * Moves the routed VIPs in `lost`, or all if that is undefined, to `lo` (`withdrawnVipDevice`), where BGP does not
+ * Moves the routed VIPs in `lost`, or all if that is undefined, to `lo` (`withdrawnVipLoopback`), where BGP does not
  * announce them.
  */
 function withdraw(
@@ -45,7 +45,7 @@ function withdraw(
 
 const moveToWithdrawnDevice = (binding: VipBinding): VipBinding => ({
   ...binding,
-  device: withdrawnVipDevice,
+  device: withdrawnVipLoopback,
 });
 
 export function hasRoutedVips({ vips }: Pick<DesiredState, 'vips'>): boolean {
@@ -54,7 +54,7 @@ export function hasRoutedVips({ vips }: Pick<DesiredState, 'vips'>): boolean {
 
 /** Returns the VIPs desired on `lvs0`, without the withdrawn ones, or undefined if the director has no routed VIP. */
 export function listRoutedVips({ vips }: Pick<DesiredState, 'vips'>): readonly IpAddress[] | undefined {
-  const routed = vips.filter(({ device }) => device === routedVipDevice || device === withdrawnVipDevice);
+  const routed = vips.filter(({ device }) => device === routedVipDevice || device === withdrawnVipLoopback);
   return routed.length === 0
     ? undefined
     : routed.filter(({ device }) => device === routedVipDevice).map(({ vip }) => vip);

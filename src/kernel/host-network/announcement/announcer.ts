@@ -82,9 +82,11 @@ export class Announcer {
       if (error !== undefined) failures.set(binding, error);
       if (error?.code !== 'LVS_KERNEL_PERMISSION') this.#bursts.set(burstKey(binding), announcement);
     }
-    const keys = started.map(([binding, announcement]) => [burstKey(binding), announcement] as const);
+    const startedBursts = started.map(
+      ([binding, announcement]) => [burstKey(binding), announcement] as const,
+    );
     if (this.#bursts.size > 0)
-      for (const delayMs of announcementTimesMs.slice(1)) this.#sendLater(keys, delayMs, listBound);
+      for (const delayMs of announcementTimesMs.slice(1)) this.#sendLater(startedBursts, delayMs, listBound);
     return failures;
   }
 
@@ -95,7 +97,7 @@ export class Announcer {
     this.#send([{ frame: encodeAnnouncement(ip, hardwareAddress), linkIndex: index }]);
   }
 
-  /** Probes for other hosts that have this host's addresses. `AddressClaimListener` receives their replies. */
+  /** Probes for other hosts that have this host's addresses. `AddressOwnerListener` receives their replies. */
   probe(bindings: readonly VipBinding[], links: readonly ObservedLink[]): void {
     const probes = bindings.flatMap(({ vip, device }) => {
       const link = links.find(({ name }) => name === device);
@@ -121,14 +123,14 @@ export class Announcer {
   }
 
   #sendLater(
-    keys: readonly (readonly [string, Announcement])[],
+    bursts: readonly (readonly [string, Announcement])[],
     delayMs: number,
     listBound: ListBoundVips | undefined,
   ): void {
     const isLast = delayMs === announcementTimesMs.at(-1);
     const cancel = this.#startTimer(() => {
       this.#cancels.delete(cancel);
-      const current = keys.filter(([key, announcement]) => this.#bursts.get(key) === announcement);
+      const current = bursts.filter(([key, announcement]) => this.#bursts.get(key) === announcement);
       const bound = listBound && new Set(listBound().map(burstKey));
       // Errors of later copies are ignored, because the first copy has reported them.
       this.#send(current.filter(([key]) => bound?.has(key) ?? true).map(([, announcement]) => announcement));

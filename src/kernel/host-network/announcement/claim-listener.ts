@@ -26,15 +26,16 @@ const ND_OPT_TARGET_LL_ADDR = 2;
 const maxFramesPerRead = 4096;
 
 /**
- * Listens for hosts that claim addresses: the senders of ARP packets, and the targets of neighbour advertisements. This
- * detects most duplicates, because a host announces an address when it binds it (RFC 5227, section 2.4).
+ * Listens for hosts that say that they have an address: the senders of ARP packets, and the targets of neighbour
+ * advertisements. This detects most duplicates, because a host announces an address when it binds it (RFC 5227, section
+ * 2.4).
  */
-export class AddressClaimListener {
+export class AddressOwnerListener {
   readonly #libc: Libc;
   readonly #buffer = new Uint8Array(256);
   #sockets: readonly {
     readonly fd: number;
-    readonly read: (frame: Uint8Array) => AddressClaim | undefined;
+    readonly read: (frame: Uint8Array) => AddressOwnership | undefined;
   }[] = [];
 
   constructor(libc: Libc) {
@@ -42,24 +43,25 @@ export class AddressClaimListener {
   }
 
   /**
-   * Returns the claims received since the last call. The first call opens the sockets and returns none. Without
-   * CAP_NET_RAW nothing is received; the announcer reports the missing capability.
+   * Returns the addresses that hosts have announced since the last call. The first call opens the sockets and returns
+   * none. Without CAP_NET_RAW nothing is received; the code that announces VIPs reports the missing capability.
    *
    * @param isOfInterest selects the addresses to keep
-   * @returns hardware addresses by the address that they claim
+   * @returns the hardware address for each IP address
    */
   read(isOfInterest: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
     if (this.#sockets.length === 0) this.#open();
-    const claims = new Map<IpAddress, string>();
+    const owners = new Map<IpAddress, string>();
     for (const { fd, read } of this.#sockets) {
       for (let frames = 0; frames < maxFramesPerRead; frames++) {
         const length = this.#libc.recv(fd, this.#buffer, this.#buffer.length, 0);
         if (length <= 0) break;
-        const claim = read(this.#buffer.subarray(0, length));
-        if (claim !== undefined && isOfInterest(claim.ip)) claims.set(claim.ip, claim.hardwareAddress);
+        const ownership = read(this.#buffer.subarray(0, length));
+        if (ownership !== undefined && isOfInterest(ownership.ip))
+          owners.set(ownership.ip, ownership.hardwareAddress);
       }
     }
-    return claims;
+    return owners;
   }
 
   /** Idempotent. */
@@ -79,37 +81,37 @@ export class AddressClaimListener {
     if (icmp >= 0)
       this.#libc.setsockopt(icmp, IPPROTO_ICMPV6, ICMPV6_FILTER, new Uint8Array(filter.buffer), 32);
     this.#sockets = [
-      { fd: arp, read: readArpClaim },
-      { fd: icmp, read: readAdvertisedClaim },
+      { fd: arp, read: readArpSender },
+      { fd: icmp, read: readAdvertisedTarget },
     ].filter(({ fd }) => fd >= 0);
   }
 }
 
 /**
- * Filters out this host's own claims. It receives them if two of its interfaces are in one network, or if VRRP has its
- * own interface.
+ * Filters out this host's own announcements. It receives them if two of its interfaces are in one network, or if VRRP
+ * has its own interface.
  */
-export function claimsOfOthers(
-  claims: ReadonlyMap<IpAddress, string>,
+export function withoutOwnAnnouncements(
+  owners: ReadonlyMap<IpAddress, string>,
   links: readonly Pick<ObservedLink, 'hardwareAddress'>[],
 ): ReadonlyMap<IpAddress, string> {
   const ownHardwareAddresses = new Set(
     links.map(({ hardwareAddress }) => formatHardwareAddress(hardwareAddress)),
   );
-  return new Map([...claims].filter(([, hardwareAddress]) => !ownHardwareAddresses.has(hardwareAddress)));
+  return new Map([...owners].filter(([, hardwareAddress]) => !ownHardwareAddresses.has(hardwareAddress)));
 }
 
-export interface AddressClaim {
+export interface AddressOwnership {
   readonly ip: IpAddress;
   readonly hardwareAddress: string;
 }
 
 /**
- * Returns the sender of an ARP packet for Ethernet and IPv4 (RFC 826). A probe has no sender address, so it claims
- * nothing.
+ * Returns the sender of an ARP packet for Ethernet and IPv4 (RFC 826), or undefined for a probe, which has no sender
+ * address.
  * @param packet without the Ethernet header
  */
-export function readArpClaim(packet: Uint8Array): AddressClaim | undefined {
+export function readArpSender(packet: Uint8Array): AddressOwnership | undefined {
   if (packet.length < 28 || packet[4] !== 6 || packet[5] !== 4) return undefined;
   const ip = ipFromBytes(packet.subarray(14, 18));
   return ip === '0.0.0.0'
@@ -118,7 +120,7 @@ export function readArpClaim(packet: Uint8Array): AddressClaim | undefined {
 }
 
 /** The target of a neighbour advertisement (RFC 4861, section 4.4). @param message begins with the ICMPv6 type */
-export function readAdvertisedClaim(message: Uint8Array): AddressClaim | undefined {
+export function readAdvertisedTarget(message: Uint8Array): AddressOwnership | undefined {
   if (message.length < 24 || message[0] !== ND_NEIGHBOR_ADVERT) return undefined;
   const ip = ipFromBytes(message.subarray(8, 24));
   const hasAddress = message.length >= 32 && message[24] === ND_OPT_TARGET_LL_ADDR && message[25] === 1;

@@ -14,7 +14,7 @@ import {
   matchesSomeClients,
   listClauses,
   listInterfaces,
-  namesPort,
+  hasPortMatch,
   selectsClients,
   shareInterface,
   sharePath,
@@ -44,9 +44,9 @@ import { rulesOf, type ForeignTable } from './foreign-tables.ts';
 interface Opening {
   readonly catchAll: Clause;
   /** The rule before which our jumps stand. */
-  readonly place: RuleStep;
+  readonly nextRule: RuleStep;
   /** The catch-all's matches of interface and protocol, each with a space at its end. */
-  readonly scope: string;
+  readonly scopeMatches: string;
   /** The destinations that we do not accept here, because the firewall chooses their clients. */
   readonly withheld: Destinations;
 }
@@ -73,8 +73,9 @@ export interface OtherFirewalls {
 
 export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
   const { clauses, hasAccept } = listClauses(table, root);
-  // A denial before every ACCEPT is a ban. If the firewall has no ACCEPT at all, its position decides: before our first
-  // rule (LVS-GUARD) it is a ban that someone has inserted, and after it an appended catch-all.
+  // A denial that precedes every ACCEPT is a ban. If the firewall has no ACCEPT at all, the denial's position decides.
+  // Before our first rule (LVS-GUARD), it is a ban that someone has inserted. After that rule, it is a catch-all that
+  // someone has appended.
   const guardIndex = rulesOf(table, root).findIndex(({ text }) => text === '-j LVS-GUARD');
   const isLeadingBan = ({ isBehindAccept, path }: Clause): boolean =>
     hasAccept ? !isBehindAccept : (path[0]?.index ?? 0) < guardIndex;
@@ -90,7 +91,7 @@ export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
     (candidate) => candidate.verdict === 'Deny' && !isLeadingBan(candidate),
   )) {
     const withheld =
-      (hasFormerlyReadable ? recallWithheld(clause, clauses, table) : undefined) ??
+      (hasFormerlyReadable ? recoverWithheld(clause, clauses, table) : undefined) ??
       (isCatchAll(clause) ? findWithheld(clause, clauses) : undefined);
     if (withheld !== undefined) catchAlls.set(clause, withheld);
   }
@@ -99,8 +100,8 @@ export function readFirewall(table: ForeignTable, root: RootChain): Firewall {
 }
 
 /**
- * Whether a clause is a catch-all. A denial behind a RETURN is none: a chain that returns some packets and denies the
- * rest is a filter, and so a ban.
+ * Whether a clause is a catch-all. A denial behind a RETURN is not one: a chain that returns some packets and denies
+ * the rest is a filter, and so a ban.
  */
 export function isCatchAll({ verdict, conditions, isBehindReturn }: Clause): boolean {
   const isBroad = (condition: Condition): boolean => {
@@ -131,8 +132,8 @@ function findFullyExempt(exemption: Clause, denial: Clause): Destinations {
 }
 
 /**
- * Whether an ACCEPT or RETURN exempts all clients of some ports that cannot be read (`SomePorts`). It chooses no
- * clients, and so is no allow-list.
+ * Whether an ACCEPT or RETURN exempts all clients of some ports, and the parser cannot tell which ports (`SomePorts`).
+ * Such a rule is no allow-list, because it does not choose among clients.
  */
 function exemptsUnknownPorts(exemption: Clause, denial: Clause): boolean {
   return (
@@ -143,12 +144,12 @@ function exemptsUnknownPorts(exemption: Clause, denial: Clause): boolean {
   );
 }
 
-export const opensPort = (clause: Clause): boolean => clause.verdict === 'Accept' && namesPort(clause);
+export const opensPort = (clause: Clause): boolean => clause.verdict === 'Accept' && hasPortMatch(clause);
 
 /**
- * Returns the destinations that we leave to a catch-all: those for which the firewall chooses its clients, or opens a
- * port only behind the catch-all. Destinations that it opens to everybody are not among them, because an ACCEPT for the
- * state NEW misses our untracked packets.
+ * Returns the destinations that we do not accept before a catch-all, so that the firewall decides on them. These are
+ * the destinations for which it chooses its clients, or opens a port only behind the catch-all. We do accept those that
+ * it opens to everybody, because its ACCEPT for the state NEW would miss our untracked packets.
  */
 function findWithheld(catchAll: Clause, clauses: readonly Clause[]): Destinations {
   const index = clauses.indexOf(catchAll);
@@ -178,7 +179,7 @@ const isFormerlyReadable = ({ path }: Clause): boolean => path.some(isFormerlyRe
  * That record stands in for the unreadable rules, and the other rules can only withhold more.
  * @returns undefined unless the denial is a catch-all with such jumps
  */
-function recallWithheld(
+function recoverWithheld(
   denial: Clause,
   clauses: readonly Clause[],
   table: ForeignTable,
@@ -240,7 +241,7 @@ function findOpening(
   // such a rule if it withholds those ports, which has the same effect. The first attempt passes only rules that deny a
   // port to all clients. It fails if the jump would have to stand in a chain to which a ban also leads. The second
   // attempt then also passes the rules that deny a port only to some clients, and withholds those ports too.
-  return openPast((ban) => namesPort(ban) && !matchesSomeClients(ban)) ?? openPast(namesPort);
+  return openPast((ban) => hasPortMatch(ban) && !matchesSomeClients(ban)) ?? openPast(hasPortMatch);
 }
 
 /**
@@ -254,18 +255,18 @@ function openAt(
   catchAlls: ReadonlyMap<Clause, Destinations>,
 ): Opening | undefined {
   const index = clauses.indexOf(catchAll);
-  const [place, scope] = [catchAll.path[depth], formatScope(catchAll.conditions)];
-  if (place === undefined || scope === undefined) return undefined;
+  const [nextRule, scopeMatches] = [catchAll.path[depth], formatScope(catchAll.conditions)];
+  if (nextRule === undefined || scopeMatches === undefined) return undefined;
   // An accepted packet skips all later rules, also if it has entered the chain by another way.
   const skipped = clauses.filter((clause, otherIndex) => {
     if (clause.verdict !== 'Deny' || !shareInterface(clause, catchAll)) return false;
     if (otherIndex >= index && catchAlls.has(clause)) return true;
-    const isViaPlace = clause.path.some(({ rule }) => rule === place.rule);
+    const isViaPlace = clause.path.some(({ rule }) => rule === nextRule.rule);
     return isViaPlace && (otherIndex < index || !sharePath(clause, catchAll, depth + 1));
   });
-  if (skipped.some((clause) => !catchAlls.has(clause) && !namesPort(clause))) return undefined;
+  if (skipped.some((clause) => !catchAlls.has(clause) && !hasPortMatch(clause))) return undefined;
   const withheld = unite(skipped.map((clause) => catchAlls.get(clause) ?? clause.destinations));
-  return { catchAll, place, scope, withheld: intersect(withheld, catchAll.destinations) };
+  return { catchAll, nextRule, scopeMatches, withheld: intersect(withheld, catchAll.destinations) };
 }
 
 /** @returns undefined if the conditions name two interfaces or protocols, which one rule cannot */

@@ -9,7 +9,7 @@ import {
   isAccept,
   isDenial,
   matchesState,
-  unreadableVerdict,
+  verdictMapTarget,
   type Condition,
   type ForeignRule,
   type Match,
@@ -86,7 +86,7 @@ export function listClauses(
       if (packets.path.every(({ chain }) => chain !== target)) walk(target, packets);
       return rule.isGoto && canReturn(rulesOf(table, target), table);
     } else if (isDenial(rule)) add('Deny', packets);
-    else if (target === unreadableVerdict)
+    else if (target === verdictMapTarget)
       for (const verdict of ['Accept', 'Unknown'] as const) add(verdict, packets);
     else if (!passingTargets.test(target)) add(isAccept(rule) ? 'Accept' : 'Unknown', packets);
     return false;
@@ -128,7 +128,10 @@ export function listClauses(
 export const isIgnoredForPlacement = (rule: ForeignRule): boolean =>
   isKubeProxyJump(rule) || isCalicoRule(rule);
 
-/** Of a list of rules that differ only in their sources, such as those of fail2ban, the last stands for all. */
+/**
+ * Whether the next rule differs from this one only in its sources. In a list of such rules, as from fail2ban, the last
+ * one stands for all.
+ */
 function isRepeatedByNext(rule: ForeignRule, next: ForeignRule | undefined): boolean {
   return (
     selectsClients(rule, 'Sources') &&
@@ -201,7 +204,7 @@ export function selectsClients(
 export const matchesSomeClients = (clause: HasConditions): boolean =>
   selectsClients(clause, 'Sources', 'OtherSources', 'Rate', 'SomePorts', 'Unknown');
 
-export const namesPort = ({ conditions }: HasConditions): boolean =>
+export const hasPortMatch = ({ conditions }: HasConditions): boolean =>
   conditions.some((condition) => condition.on === 'ports' && !condition.isNegated);
 
 /** Lists the interface matches (`-i`, `-o`) of a rule, without `! -i lo`, which holds for all clients. */
@@ -241,8 +244,8 @@ function findInterface(clause: HasConditions): string | undefined {
 }
 
 /**
- * Whether the paths of both clauses begin with the same steps. One comparison is enough, because each way to a rule has
- * a `RuleStep` of its own.
+ * Whether the paths of both clauses have their first `steps` steps in common. Comparing the last of them is enough,
+ * because each way to a rule has a `RuleStep` object of its own.
  */
 export function sharePath(a: Clause, b: Clause, steps: number): boolean {
   return steps === 0 || a.path[steps - 1] === b.path[steps - 1];

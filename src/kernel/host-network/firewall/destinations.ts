@@ -16,7 +16,7 @@ import type { Condition, Interval } from './foreign-rule.ts';
 
 interface Block {
   readonly protocol: PortSpan['protocol'];
-  /** IPv6 addresses are numbered behind those of IPv4, so that a firewall is read without knowing its family. */
+  /** IPv6 addresses get numbers above those of IPv4, so that a firewall can be read without knowing its family. */
   readonly addresses: Interval<bigint>;
   readonly ports: Interval<number>;
 }
@@ -42,15 +42,15 @@ export function destinationsOf({ vip, protocol, port, endPort }: PortSpan): Dest
 
 /** Returns the destinations that meet the condition of a rule. */
 export function narrowDestinations(destinations: Destinations, condition: Condition): Destinations {
-  const apply = (named: Destinations, isNegated: boolean): Destinations =>
-    isNegated ? subtract(destinations, named) : intersect(destinations, named);
+  const apply = (matched: Destinations, isNegated: boolean): Destinations =>
+    isNegated ? subtract(destinations, matched) : intersect(destinations, matched);
   if (condition.on === '-p')
     return destinations.filter(
       ({ protocol }) => protocolNames[protocol].includes(condition.value) !== condition.isNegated,
     );
   if (condition.on === 'ports') {
-    const named = condition.value.flatMap((ports) => allDestinations.map((block) => ({ ...block, ports })));
-    return apply(named, condition.isNegated);
+    const matched = condition.value.flatMap((ports) => allDestinations.map((block) => ({ ...block, ports })));
+    return apply(matched, condition.isNegated);
   }
   if (condition.on !== 'destination') return destinations;
   const addresses = parseAddresses(condition.value);
@@ -76,9 +76,11 @@ function parseAddresses(text: string): Interval<bigint> {
  * @returns undefined for all addresses
  */
 export function listNetworks(addresses: Interval<bigint>): readonly Cidr[] | undefined {
-  const ends = [addresses[0] - 1n, addresses[1] + 1n].filter((end) => overlap([end, end], allAddresses));
-  if (ends.length === 0) return undefined;
-  const family = ends.some((end) => end > 2n ** 64n) ? 'IPv6' : 'IPv4';
+  const adjacentAddresses = [addresses[0] - 1n, addresses[1] + 1n].filter((end) =>
+    overlap([end, end], allAddresses),
+  );
+  if (adjacentAddresses.length === 0) return undefined;
+  const family = adjacentAddresses.some((end) => end > 2n ** 64n) ? 'IPv6' : 'IPv4';
   const [first, last] = clip(addresses, familyRanges[family]);
   const split = (start: bigint, prefixLength: number): readonly Cidr[] => {
     const size = 2n ** BigInt(ipBits(family) - prefixLength);

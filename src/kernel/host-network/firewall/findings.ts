@@ -9,7 +9,7 @@ import {
   matchesSomeClients,
   listInterfaces,
   matchesInterface,
-  namesPort,
+  hasPortMatch,
   selectsClients,
   type Clause,
 } from './clauses.ts';
@@ -141,7 +141,7 @@ function listBypassed(
   { reachingDestinations, acceptRules }: ReachedDenial,
   device: string,
 ): readonly PartialFinding[] {
-  return acceptRules.filter(namesPort).map((rule) => {
+  return acceptRules.filter(hasPortMatch).map((rule) => {
     const isBySource = selectsClients(rule, 'Sources', 'OtherSources') || !matchesInterface(rule, device);
     const limitedDestinations = isBySource
       ? rule.destinations
@@ -159,8 +159,9 @@ const limitsFloods = ({ path }: Clause): boolean =>
   path.some(({ rule }) => rule.modules.some((name) => name.endsWith('limit')));
 
 /**
- * Lists the destinations that a denial closes for all clients or for most, and those that the director opens. A limit
- * to some clients is reported only if the owner may not have meant it for that port.
+ * Lists the destinations that a denial closes for all clients or for most, and those that the director opens. If a rule
+ * admits only some clients to a port, that is reported only where the firewall's owner may not have meant the rule for
+ * that port.
  */
 function listDenied(
   { denial, index, reachingDestinations, acceptRules, filterRules }: ReachedDenial,
@@ -175,9 +176,9 @@ function listDenied(
     { reason: 'FirewallClosed', destinations: subtract(denied, destinationsOfAll(exemptingRules)) },
     { reason: 'FirewallPassed', destinations: subtract(reachingDestinations, denied) },
   ];
-  if (denial.conditions.some(({ on }) => on === 'destination') || namesPort(denial)) return found;
+  if (denial.conditions.some(({ on }) => on === 'destination') || hasPortMatch(denial)) return found;
   const openedLater = destinationsOfAll(firewall.clauses.slice(index).filter(opensPort));
-  const portRules = exemptingRules.filter(namesPort);
+  const portRules = exemptingRules.filter(hasPortMatch);
   const deliberateRules = [
     ...portRules.filter((rule) => matchesInterface(rule, device)),
     ...filterRules.filter(limitsFloods),
@@ -186,15 +187,15 @@ function listDenied(
   // An ACCEPT for a port on another interface admits nobody on this one. libvirt, for example, opens port 53 for its
   // own bridge.
   const otherInterfaceRules = portRules.filter((rule) => !matchesInterface(rule, device));
-  for (const rule of [...otherInterfaceRules, ...exemptingRules.filter((each) => !namesPort(each))]) {
+  for (const rule of [...otherInterfaceRules, ...exemptingRules.filter((each) => !hasPortMatch(each))]) {
     const restrictedDestinations = intersect(unexplained, rule.destinations);
     const isFilter = filterRules.includes(rule);
     if (restrictedDestinations.length === 0) continue;
     const restricts = { reason: 'FirewallRestricts', choice: quoteRule(rule) } as const;
-    const isForAllVips = !isFilter && !namesPort(rule);
+    const isForAllVips = !isFilter && !hasPortMatch(rule);
     found.push({ ...restricts, destinations: subtract(restrictedDestinations, openedLater), isForAllVips });
-    // A filter, such as a chain that returns trusted clients, is meant to precede the ACCEPT for a port, so that is not
-    // reported.
+    // A filter, such as a chain that returns trusted clients, is meant to precede the ACCEPT for a port. So a port that
+    // is opened behind a filter is not reported.
     if (!isFilter) found.push({ ...restricts, destinations: intersect(restrictedDestinations, openedLater) });
     unexplained = subtract(unexplained, rule.destinations);
   }
@@ -211,7 +212,7 @@ function describeDenial(
     filterRules.find(({ destinations }) => intersects(destinations, reachingDestinations)) ?? denial;
   const earlier = firewall.clauses.slice(0, firewall.clauses.indexOf(first));
   const place = first.path.at(
-    findAcceptDepth(first, earlier, (rule) => !matchesSomeClients(rule) && namesPort(rule)),
+    findAcceptDepth(first, earlier, (rule) => !matchesSomeClients(rule) && hasPortMatch(rule)),
   );
   return {
     denial: quoteRule(denial),
@@ -220,7 +221,10 @@ function describeDenial(
   };
 }
 
-/** A last rule without matches says little, so the jump that leads to it is printed too. */
+/**
+ * Prints the last rule of a clause for the user. If that rule has no matches it says little, so a jump that leads to it
+ * is printed too.
+ */
 function quoteRule({ path }: Clause): string {
   const informativeStep = path.findLast(({ rule }) => rule.conditions.length > 0) ?? path.at(-2);
   const steps = path.filter((step) => step === informativeStep || step === path.at(-1));

@@ -41,11 +41,11 @@ export interface ForeignRule {
 }
 
 /** The placeholder target of a native rule (one that was written with nft) that looks its verdict up in a map. */
-export const unreadableVerdict = 'UNREADABLE';
+export const verdictMapTarget = 'UNREADABLE';
 
 /**
- * The name of a placeholder match module. It stands for matches that iptables cannot print now, but may have printed
- * when we placed our jumps among these rules.
+ * The name of a placeholder match module. It stands for matches that iptables cannot print now. They may still have
+ * been printable when the director placed its jumps among the foreign rules.
  */
 export const formerlyReadableModule = 'unreadable-old';
 
@@ -57,7 +57,7 @@ export const unreadablePortsModule = 'unreadable-ports';
 
 /**
  * Whether it is a jump of ours that accepts traffic just before a foreign catch-all (a rule that denies all the rest).
- * Of our jumps, only those have a comment.
+ * `LVS-TELL` is the chain for messages to other directors. No other jump of ours has a comment.
  */
 export const isOpeningJump = ({ modules, target }: ForeignRule): boolean =>
   modules.includes('comment') && /^LVS-(?:OPEN|TELL)/.test(target);
@@ -71,7 +71,8 @@ export const isAccept = ({ target }: ForeignRule): boolean => target === 'ACCEPT
 export const isDenial = ({ target }: ForeignRule): boolean => target === 'DROP' || target === 'REJECT';
 export const isUnconditionalDenial = (rule: ForeignRule): boolean =>
   rule.text.startsWith('-j ') && isDenial(rule);
-export const isTranslation = ({ target }: ForeignRule): boolean => /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
+export const isDestinationNat = ({ target }: ForeignRule): boolean =>
+  /^(?:DNAT|REDIRECT|NETMAP)$/.test(target);
 
 export function matchesState({ conditions, modules }: ForeignRule, state: 'NEW' | 'UNTRACKED'): boolean {
   const tests = conditions.filter((condition) => condition.on === 'states');

@@ -77,12 +77,14 @@ export const isClusterRule = (rule: ForeignRule): boolean =>
   /--mark 0x20000\/0x20000 |--match-set ovn[46]0/.test(rule.text);
 
 /** The targets by which a built-in chain jumps to kube-proxy's firewall. */
-export const kubeProxyCalls = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
+export const kubeProxyJumpTargets = ['-j KUBE-PROXY-FIREWALL', '-j KUBE-EXTERNAL-SERVICES'];
 
 /**
  * Whether the rule jumps to kube-proxy's firewall. In `ipvs` mode, kube-proxy's jump tests no state and does not count,
  * because that firewall lets admitted clients pass.
  */
 export function isKubeProxyJump({ text }: ForeignRule): boolean {
-  return text.startsWith('-m conntrack --ctstate NEW ') && kubeProxyCalls.some((call) => text.endsWith(call));
+  return (
+    text.startsWith('-m conntrack --ctstate NEW ') && kubeProxyJumpTargets.some((call) => text.endsWith(call))
+  );
 }

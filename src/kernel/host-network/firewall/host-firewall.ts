@@ -11,7 +11,7 @@ import {
   isAccept,
   isUnconditionalDenial,
   isDenial,
-  isTranslation,
+  isDestinationNat,
   matchesState,
   type ForeignRule,
 } from './foreign-rule.ts';
@@ -32,7 +32,7 @@ import {
 export function findDenyingChains({ nat, filter }: ForeignTables): readonly HostChainName[] {
   return hostChainNames.filter((name) =>
     name === 'PREROUTING'
-      ? listReachableRules(rulesOf(nat, name), nat).some(isTranslation)
+      ? listReachableRules(rulesOf(nat, name), nat).some(isDestinationNat)
       : filter.dropPolicyChains.has(name) || listReachableRules(rulesOf(filter, name), filter).some(isDenial),
   );
 }
@@ -41,7 +41,7 @@ export function findDenyingChains({ nat, filter }: ForeignTables): readonly Host
 export function hasEarlierForeignDnat({ nat }: ForeignTables): boolean {
   const rules = rulesOf(nat, 'PREROUTING');
   const ownJumpIndex = rules.findIndex(({ target }) => nat.isOwn(target));
-  return ownJumpIndex > 0 && listReachableRules(rules.slice(0, ownJumpIndex), nat).some(isTranslation);
+  return ownJumpIndex > 0 && listReachableRules(rules.slice(0, ownJumpIndex), nat).some(isDestinationNat);
 }
 
 /** Finds the chains of `nat` in which our jumps precede all foreign rules. A missing jump is about to be inserted first. */
@@ -53,8 +53,8 @@ export function findLeadingNatChains({ nat }: ForeignTables): readonly NatChainN
 }
 
 /**
- * Whether a rule of INPUT can admit a packet past all later ones. The target `UNREADABLE` is our placeholder for a rule
- * that was written with nft and looks its verdict up in a map.
+ * Whether a rule of INPUT can let a packet in, so that it skips all later rules. The target `UNREADABLE` is our
+ * placeholder for a rule that was written with nft and looks its verdict up in a map.
  */
 export function canAdmit(rule: ForeignRule, filter: ForeignTable): boolean {
   const leavesToPolicy = rule.isGoto || rule.target === 'RETURN';
@@ -75,10 +75,12 @@ export function acceptsInMangle({ mangle }: ForeignTables): boolean {
 /**
  * Whether the UDP messages between directors (connection sync) must stay tracked by conntrack. That is so if a foreign
  * firewall might deny them only for being untracked: it has one rule that favours NEW packets, and another that denies
- * untracked packets before our accepting rules are reached. Our rules are sure to precede only a policy, or a DROP or
- * REJECT without matches. A match that is not understood is taken to apply.
+ * untracked packets.
+ * In the table `filter`, a chain's policy and a DROP or REJECT without matches do not count, because our accepting
+ * rules are placed before them. Any other foreign rule may run before ours. A match that is not understood is taken to
+ * apply.
  */
-export function needsTrackedPeers({ filter, mangle }: ForeignTables): boolean {
+export function needsTrackedSync({ filter, mangle }: ForeignTables): boolean {
   return [filter, mangle].some((wholeTable) => {
     const chains = new Map([...wholeTable.chains].map(([name, rules]) => [name, rules.filter(mayMatchSync)]));
     const table = { ...wholeTable, chains };

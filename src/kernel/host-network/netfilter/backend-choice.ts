@@ -7,7 +7,8 @@ import { ipFamilies, type IptablesCommands } from './iptables-commands.ts';
 import type { NetfilterBackend } from './rule-change-probe.ts';
 
 /**
- * What an iptables backend (legacy or nft) holds. Empty tables say nothing, because listing a legacy table creates it.
+ * What an iptables backend (legacy or nft) holds. An empty table does not show that a backend is in use, because merely
+ * listing a legacy table creates it.
  */
 export interface BackendUse {
   readonly hasRules: boolean;
@@ -18,8 +19,7 @@ export interface BackendUse {
   /** Whether the backend has a firewall that lets no client or response pass unless the director opens it. */
   readonly isClosing: boolean;
   /**
-   * Whether a rule or policy that denies all the rest stops what the host forwards or sends, such as the responses of
-   * NAT servers.
+   * Whether a catch-all rule or a policy drops what the host forwards or sends, such as the responses of NAT servers.
    */
   readonly closesTransit: boolean;
   /**
@@ -48,6 +48,7 @@ export function readBackendUse(commands: IptablesCommands, backend: NetfilterBac
     hasHint: has(/^:KUBE-IPTABLES-HINT /m),
     isClosing,
     closesTransit: has(/^(?::OUTPUT DROP|-A (?:FORWARD|OUTPUT) (?:-[io] \S+ )*-j (?:DROP|REJECT))\b/m),
+    // For PREROUTING, `findDenyingChains` looks for rules that translate addresses.
     hasDnat: tables.some((familyTables) => findDenyingChains(familyTables).includes('PREROUTING')),
   };
 }
@@ -75,15 +76,15 @@ export function chooseBackend(
   const legacy = read('legacy');
   if (hostBackend === 'nft' && !Object.values(legacy).includes(true)) return hostBackend;
   const nft = read('nft');
-  const onlyWith = (indicator: keyof BackendUse): NetfilterBackend | undefined =>
+  const soleBackendWith = (indicator: keyof BackendUse): NetfilterBackend | undefined =>
     legacy[indicator] === nft[indicator] ? undefined : nft[indicator] ? 'nft' : 'legacy';
-  if (legacy.hasOurs || nft.hasOurs) return onlyWith('hasOurs') ?? hostBackend;
-  if (onlyWith('isClosing') === 'legacy') return 'legacy';
+  if (legacy.hasOurs || nft.hasOurs) return soleBackendWith('hasOurs') ?? hostBackend;
+  if (soleBackendWith('isClosing') === 'legacy') return 'legacy';
   return (
-    onlyWith('hasHint') ??
-    (legacy.isClosing ? 'legacy' : onlyWith('isClosing')) ??
-    onlyWith('closesTransit') ??
-    onlyWith('hasDnat') ??
-    (onlyWith('hasRules') === 'legacy' ? 'legacy' : hostBackend)
+    soleBackendWith('hasHint') ??
+    (legacy.isClosing ? 'legacy' : soleBackendWith('isClosing')) ??
+    soleBackendWith('closesTransit') ??
+    soleBackendWith('hasDnat') ??
+    (soleBackendWith('hasRules') === 'legacy' ? 'legacy' : hostBackend)
   );
 }

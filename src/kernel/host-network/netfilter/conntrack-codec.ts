@@ -70,11 +70,11 @@ export interface ObservedSourceNat extends SourceNatEntry {
   readonly state: 'Established' | 'HalfClosed' | 'Other';
 }
 
-export function requestTuple({ client, clientPort, vip, port }: SourceNatEntry): Tuple {
+export function clientTupleOf({ client, clientPort, vip, port }: SourceNatEntry): Tuple {
   return { source: client, sourcePort: clientPort, destination: vip, destinationPort: port };
 }
 
-export function responseTuple({ rip, serverPort, vip, sourcePort }: SourceNatEntry): Tuple {
+export function serverTupleOf({ rip, serverPort, vip, sourcePort }: SourceNatEntry): Tuple {
   return { source: rip, sourcePort: serverPort, destination: vip, destinationPort: sourcePort };
 }
 
@@ -84,11 +84,11 @@ export function responseTuple({ rip, serverPort, vip, sourcePort }: SourceNatEnt
  * @param withReplicas whether to include the copies of other directors' entries
  */
 export function listSourceNatRequest(withReplicas: boolean): NetlinkRequest {
-  return markRequest('IPCTNL_MSG_CT_GET', sourceNatMarks.own, withReplicas ? 0xfffffffe : undefined);
+  return byMarkRequest('IPCTNL_MSG_CT_GET', sourceNatMarks.own, withReplicas ? 0xfffffffe : undefined);
 }
 
 /** Lists or deletes all entries that have this mark. */
-export function markRequest(
+export function byMarkRequest(
   operation: 'IPCTNL_MSG_CT_GET' | 'IPCTNL_MSG_CT_DELETE',
   mark: number,
   mask = 0xffffffff,
@@ -100,7 +100,7 @@ export function markRequest(
 }
 
 /** Gets or deletes the entry that has this tuple in either direction. */
-export function tupleRequest(
+export function byTupleRequest(
   operation: 'IPCTNL_MSG_CT_GET' | 'IPCTNL_MSG_CT_DELETE',
   tuple: Tuple,
 ): NetlinkRequest {
@@ -111,13 +111,13 @@ export function tupleRequest(
  * Tests whether the kernel has conntrack zones. The request lacks a tuple and so fails with EINVAL, but a kernel
  * without zones objects to the zone first (ctnetlink_get_conntrack).
  */
-export function zoneRequest(): NetlinkRequest {
+export function zoneSupportRequest(): NetlinkRequest {
   return request('IPCTNL_MSG_CT_GET', undefined, (writer) => writer.attributeU16be(CTA.ZONE, 1));
 }
 
-export function renewRequest(entry: SourceNatEntry, seconds: number): NetlinkRequest {
+export function renewSourceNatRequest(entry: SourceNatEntry, seconds: number): NetlinkRequest {
   return request('IPCTNL_MSG_CT_NEW', entry.vip, (writer) => {
-    writeTuple(writer, CTA.TUPLE_ORIG, requestTuple(entry));
+    writeTuple(writer, CTA.TUPLE_ORIG, clientTupleOf(entry));
     writer.attributeU32be(CTA.TIMEOUT, seconds);
   });
 }
@@ -126,11 +126,11 @@ export function renewRequest(entry: SourceNatEntry, seconds: number): NetlinkReq
  * Creates the entry as IPVS and SNAT would have. The reply tuple names the real server, but the entry has no DNAT, so
  * that requests still go through IPVS (ip_vs_update_conntrack).
  */
-export function createRequest(entry: SourceNatEntry, seconds: number): NetlinkRequest {
+export function createReplicaRequest(entry: SourceNatEntry, seconds: number): NetlinkRequest {
   const { client, clientPort, vip, sourcePort } = entry;
-  const untranslated = { ...responseTuple(entry), destination: client, destinationPort: clientPort };
+  const untranslated = { ...serverTupleOf(entry), destination: client, destinationPort: clientPort };
   const create = request('IPCTNL_MSG_CT_NEW', vip, (writer) => {
-    writeTuple(writer, CTA.TUPLE_ORIG, requestTuple(entry));
+    writeTuple(writer, CTA.TUPLE_ORIG, clientTupleOf(entry));
     writeTuple(writer, CTA.TUPLE_REPLY, untranslated);
     nest(writer, CTA.NAT_SRC, () => {
       writer.attributeBytes(families[ipFamily(vip)].nat, ipToBytes(vip));
@@ -172,7 +172,7 @@ export const listAllRequest = request('IPCTNL_MSG_CT_GET', undefined, () => {});
  * another address than the client has connected to, although the entry has no DNAT (ip_vs_update_conntrack).
  * @returns the client's packets, or undefined for any other entry
  */
-export function decodeServedConnection(message: MessageReader): Tuple | undefined {
+export function decodeNatConnection(message: MessageReader): Tuple | undefined {
   const { original, reply, status, state } = readEntry(message);
   if (state !== TCP_CONNTRACK_ESTABLISHED || (status & IPS_DST_NAT) !== 0) return undefined;
   const isDirect = reply?.source === original?.destination && reply?.sourcePort === original?.destinationPort;

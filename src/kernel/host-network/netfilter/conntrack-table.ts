@@ -9,20 +9,20 @@ import {
 } from '#netlink';
 import {
   assureAdvertsRequest,
-  createRequest,
+  createReplicaRequest,
   decodeMark,
-  decodeServedConnection,
+  decodeNatConnection,
   decodeSourceNat,
   decodeUntranslated,
   listAllRequest,
   listSourceNatRequest,
   listUntranslatedRequest,
-  markRequest,
-  renewRequest,
-  requestTuple,
-  responseTuple,
-  tupleRequest,
-  zoneRequest,
+  byMarkRequest,
+  renewSourceNatRequest,
+  clientTupleOf,
+  serverTupleOf,
+  byTupleRequest,
+  zoneSupportRequest,
   type ObservedSourceNat,
   type Tuple,
 } from './conntrack-codec.ts';
@@ -60,8 +60,8 @@ export class ConntrackTable {
    * Lists the open TCP connections that IPVS on this host sends to NAT servers, with or without SNAT.
    * @throws LvsError
    */
-  listServed(): AsyncIterable<readonly Pick<Tuple, 'destination' | 'destinationPort'>[]> {
-    return dumpInBackground(this.#options, listAllRequest, decodeServedConnection);
+  listOpenNatConnections(): AsyncIterable<readonly Pick<Tuple, 'destination' | 'destinationPort'>[]> {
+    return dumpInBackground(this.#options, listAllRequest, decodeNatConnection);
   }
 
   /**
@@ -72,22 +72,22 @@ export class ConntrackTable {
    * @throws LvsError
    */
   replicate(entry: SourceNatEntry, seconds: number, hasVip: boolean): void {
-    const requestEntry = this.#find(requestTuple(entry));
+    const requestEntry = this.#find(clientTupleOf(entry));
     if (typeof requestEntry === 'object' && isSameTranslation(requestEntry, entry)) {
-      if (!hasVip) this.#send(renewRequest(entry, seconds));
+      if (!hasVip) this.#send(renewSourceNatRequest(entry, seconds));
       return;
     }
-    const responseEntry = this.#find(responseTuple(entry));
+    const responseEntry = this.#find(serverTupleOf(entry));
     if (hasVip && (typeof requestEntry === 'object' || typeof responseEntry === 'object')) return;
-    if (requestEntry !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', requestTuple(entry)));
-    if (responseEntry !== undefined) this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', responseTuple(entry)));
-    this.#send(createRequest(entry, seconds));
+    if (requestEntry !== undefined) this.#send(byTupleRequest('IPCTNL_MSG_CT_DELETE', clientTupleOf(entry)));
+    if (responseEntry !== undefined) this.#send(byTupleRequest('IPCTNL_MSG_CT_DELETE', serverTupleOf(entry)));
+    this.#send(createReplicaRequest(entry, seconds));
   }
 
   /** Deletes the entry that has this tuple in either direction, unless it has another mark. @throws LvsError */
   deleteIfMarked(tuple: Tuple, mark: number): void {
-    if (this.#query(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeMark)[0] === mark)
-      this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
+    if (this.#query(byTupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeMark)[0] === mark)
+      this.#send(byTupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
   }
 
   /**
@@ -99,11 +99,11 @@ export class ConntrackTable {
   async deleteMarked(mark: number): Promise<boolean> {
     for await (const found of dumpInBackground(
       this.#options,
-      markRequest('IPCTNL_MSG_CT_GET', mark),
+      byMarkRequest('IPCTNL_MSG_CT_GET', mark),
       () => true,
     )) {
       if (found.length === 0) continue;
-      this.#send(markRequest('IPCTNL_MSG_CT_DELETE', mark));
+      this.#send(byMarkRequest('IPCTNL_MSG_CT_DELETE', mark));
       return true;
     }
     return false;
@@ -117,8 +117,8 @@ export class ConntrackTable {
     for await (const found of dumpInBackground(this.#options, listUntranslatedRequest, decodeUntranslated))
       for (const tuple of found.filter(isStale)) {
         // A working entry may have replaced it since the dump.
-        if (this.#query(tupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeUntranslated)[0] !== undefined)
-          this.#send(tupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
+        if (this.#query(byTupleRequest('IPCTNL_MSG_CT_GET', tuple), decodeUntranslated)[0] !== undefined)
+          this.#send(byTupleRequest('IPCTNL_MSG_CT_DELETE', tuple));
       }
   }
 
@@ -126,14 +126,14 @@ export class ConntrackTable {
    * Creates or renews an ASSURED entry for the VRRP adverts between two hosts, which a full table does not evict.
    * @throws LvsError
    */
-  assureAdverts(localAddress: IpAddress, peer: IpAddress): void {
+  assureAdvertEntry(localAddress: IpAddress, peer: IpAddress): void {
     this.#send(assureAdvertsRequest(localAddress, peer));
   }
 
   /** Whether the kernel has conntrack zones. The test request always fails, and does so with EINVAL only if it has. */
   get hasZones(): boolean {
     try {
-      if (this.#hasZones === undefined) this.#send(zoneRequest());
+      if (this.#hasZones === undefined) this.#send(zoneSupportRequest());
     } catch (error) {
       this.#hasZones = isLvsError(error) && error.errno === errno.EINVAL;
     }
@@ -149,7 +149,7 @@ export class ConntrackTable {
    * Returns the entry with this tuple: one of our SNAT entries, `Foreign` for any other, or undefined if there is none.
    */
   #find(tuple: Tuple): ObservedSourceNat | 'Foreign' | undefined {
-    return this.#send(tupleRequest('IPCTNL_MSG_CT_GET', tuple))[0];
+    return this.#send(byTupleRequest('IPCTNL_MSG_CT_GET', tuple))[0];
   }
 
   #send(request: NetlinkRequest): readonly (ObservedSourceNat | 'Foreign')[] {

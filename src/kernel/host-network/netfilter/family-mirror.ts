@@ -6,7 +6,7 @@ import {
   findDenyingChains,
   findLeadingNatChains,
   findStateRules,
-  needsTrackedPeers,
+  needsTrackedSync,
 } from '../firewall/host-firewall.ts';
 import {
   emptyTable,
@@ -55,16 +55,16 @@ export class FamilyMirror {
   leadingNatChains: readonly NatChainName[] = [];
   // What the foreign rules do with the states of conntrack, such as dropping INVALID packets.
   stateRules: readonly FirewallStateRule[] = [];
-  readonly #own = byTable(() => new Map<string, readonly string[]>());
-  readonly #foreign = byTable((): SavedChains => new Map());
+  readonly #ownChains = byTable(() => new Map<string, readonly string[]>());
+  readonly #foreignChains = byTable((): SavedChains => new Map());
   /** Our chains that were written while a read was under way. What that read returns for them is outdated. */
   #overwritten = byTable(() => new Set<string>());
   /**
    * The foreign chains of `nat` that decide whether PREROUTING leads to DNAT. They are found by following (*tracing*)
-   * its jumps, and `#tracedFrom` is the copy of PREROUTING at that time.
+   * its jumps. The next field is the copy of PREROUTING at that time.
    */
-  #traced: SavedChains = new Map();
-  #tracedFrom: SavedChain | undefined;
+  #dnatPathChains: SavedChains = new Map();
+  #tracedPrerouting: SavedChain | undefined;
   /** Our jumps, and their places among the foreign rules. */
   #jumps: RuleTables = new Map();
   #isAnalysed = false;
@@ -78,40 +78,44 @@ export class FamilyMirror {
   /** The maps of chains are not copies, so they follow later reads and writes. */
   get tables(): RuleTables {
     return new Map(
-      tableNames.map((name) => [name, { ...(this.#jumps.get(name) ?? emptyTable), chains: this.#own[name] }]),
+      tableNames.map((name) => [
+        name,
+        { ...(this.#jumps.get(name) ?? emptyTable), chains: this.#ownChains[name] },
+      ]),
     );
   }
 
   listChains(table: TableName): readonly string[] {
-    return [...this.#own[table].keys(), ...this.#foreign[table].keys()];
+    return [...this.#ownChains[table].keys(), ...this.#foreignChains[table].keys()];
   }
 
   /** Lists the foreign chains that lead to this one. */
   listCallers(table: TableName, chain: string): readonly string[] {
-    return [...this.#foreign[table]].flatMap(([name, { text }]) =>
+    return [...this.#foreignChains[table]].flatMap(([name, { text }]) =>
       text.includes(` ${chain}\n`) ? name : [],
     );
   }
 
   /** Whether a change of this chain has to be read. */
-  watches(table: TableName, chain: string): boolean {
-    if (table !== 'nat' || isOwn(chain) || isBuiltIn(chain) || this.#foreign.nat.has(chain)) return true;
-    const traced = this.#traced.get(chain);
+  isWatched(table: TableName, chain: string): boolean {
+    if (table !== 'nat' || isOwn(chain) || isBuiltIn(chain) || this.#foreignChains.nat.has(chain))
+      return true;
+    const traced = this.#dnatPathChains.get(chain);
     // kube-proxy rewrites KUBE-SERVICES at each sync, so it is not watched once a path through it to a DNAT is known.
     // If the Service on that path goes, its own chain is deleted too, and that one is watched.
     return traced !== undefined && (chain !== 'KUBE-SERVICES' || traced.text === '');
   }
 
   /** Updates the copy after our own write has turned `have` into `want`. */
-  noteWrite(want: RuleTables, have: RuleTables): void {
+  recordWrite(want: RuleTables, have: RuleTables): void {
     for (const table of tableNames) {
       const [{ chains }, before] = [want.get(table) ?? emptyTable, have.get(table) ?? emptyTable];
       for (const name of [...before.chains.keys(), ...chains.keys()])
         if (this.#setOwn(table, name, chains.get(name))) this.#overwritten[table].add(name);
     }
     if (!movesJumps(want, have)) return;
-    // `extraJumpPlaces` says where the last reading found our additional jumps before a firewall's rules, and the write
-    // may have moved them.
+    // `extraJumpPlaces` says where the last read found our additional jumps before a firewall's rules. It is cleared,
+    // because the write may have moved them.
     this.#jumps = new Map(
       [...want].map(([name, table]) => [name, { ...have.get(name), extraJumpPlaces: undefined, ...table }]),
     );
@@ -142,8 +146,8 @@ export class FamilyMirror {
     const chains = yield* read(table, names);
     yield* this.#store(table, names, chains);
     const isTraceStale =
-      this.#tracedFrom !== this.#foreign.nat.get('PREROUTING') ||
-      names.some((name) => this.#traced.has(name));
+      this.#tracedPrerouting !== this.#foreignChains.nat.get('PREROUTING') ||
+      names.some((name) => this.#dnatPathChains.has(name));
     if (table !== 'nat' || !isTraceStale) return;
     yield* this.#trace(function* (_table, wanted) {
       return wanted.every((name) => chains.has(name)) ? chains : yield* read(table, wanted);
@@ -158,7 +162,10 @@ export class FamilyMirror {
     if (this.#isAnalysed) return;
     const text = tableNames
       .map((name) =>
-        formatChains(name, new Map([...(name === 'nat' ? this.#traced : []), ...this.#foreign[name]])),
+        formatChains(
+          name,
+          new Map([...(name === 'nat' ? this.#dnatPathChains : []), ...this.#foreignChains[name]]),
+        ),
       )
       .join('');
     const foreign = parseForeignTables(text, isOwn);
@@ -166,7 +173,7 @@ export class FamilyMirror {
     const jumps = findOwnRules(foreign);
     if (isLarge) yield [];
     this.stateRules = findStateRules(foreign);
-    this.needsTrackedPeers = needsTrackedPeers(foreign);
+    this.needsTrackedPeers = needsTrackedSync(foreign);
     this.acceptsInMangle = acceptsInMangle(foreign);
     this.leadingNatChains = findLeadingNatChains(foreign);
     this.denyingChains = findDenyingChains(foreign);
@@ -200,27 +207,29 @@ export class FamilyMirror {
     // are kept.
     const kept =
       table !== 'nat' || isBuiltIn(name) || chain?.text.includes(' LVS') === true ? chain : undefined;
-    if (isEqualJson(kept, this.#foreign[table].get(name))) return;
-    if (kept === undefined) this.#foreign[table].delete(name);
-    else this.#foreign[table].set(copySubstring(name), detachChain(kept));
+    if (isEqualJson(kept, this.#foreignChains[table].get(name))) return;
+    if (kept === undefined) this.#foreignChains[table].delete(name);
+    else this.#foreignChains[table].set(copySubstring(name), detachChain(kept));
     this.#isAnalysed = false;
   }
 
   /** @returns whether the chain has changed */
   #setOwn(table: TableName, name: string, rules: readonly string[] | undefined): boolean {
-    if (isSameList(rules, this.#own[table].get(name))) return false;
-    if (rules === undefined) this.#own[table].delete(name);
-    else this.#own[table].set(name, rules);
+    if (isSameList(rules, this.#ownChains[table].get(name))) return false;
+    if (rules === undefined) this.#ownChains[table].delete(name);
+    else this.#ownChains[table].set(name, rules);
     return true;
   }
 
   *#trace(read: ReadChains): CommandSteps<void> {
-    const traced = yield* traceDnatPath(this.#foreign.nat.get('PREROUTING'), function* (name) {
+    const traced = yield* traceDnatPath(this.#foreignChains.nat.get('PREROUTING'), function* (name) {
       return isOwn(name) ? undefined : (yield* read('nat', [name])).get(name);
     });
-    this.#tracedFrom = this.#foreign.nat.get('PREROUTING');
-    this.#isAnalysed &&= isEqualJson([...traced], [...this.#traced]);
-    this.#traced = new Map([...traced].map(([name, chain]) => [copySubstring(name), detachChain(chain)]));
+    this.#tracedPrerouting = this.#foreignChains.nat.get('PREROUTING');
+    this.#isAnalysed &&= isEqualJson([...traced], [...this.#dnatPathChains]);
+    this.#dnatPathChains = new Map(
+      [...traced].map(([name, chain]) => [copySubstring(name), detachChain(chain)]),
+    );
   }
 }
 

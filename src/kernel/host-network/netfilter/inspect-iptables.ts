@@ -2,9 +2,9 @@ import { realpathSync } from 'node:fs';
 import { loadLibc } from '#netlink';
 import { findDaemonProgram } from '#runtime';
 import type { InputFirewalls, OtherFirewalls } from '../firewall/catch-alls.ts';
-import { toPlainTables } from '../rules/older-iptables.ts';
+import { fromPortableTables } from '../rules/older-iptables.ts';
 import { normalizePacketRules } from '../rules/packet-rules.ts';
-import { readAddresses } from '../rules/read-rules.ts';
+import { readPerAddressRules } from '../rules/read-rules.ts';
 import type { VipClaim } from '../types.ts';
 import { readBackendUse } from './backend-choice.ts';
 import { listInputFirewalls } from './other-backend.ts';
@@ -55,13 +55,13 @@ export function inspectIptables(wanted: NetfilterBackend | 'auto', hasNftables: 
     return {
       backend,
       isInstalled:
-        commands.has(backend) ||
+        commands.hasBackend(backend) ||
         (backend === commands.hostBackend && run('iptables', ['--version']).status === 0),
       inputFirewalls: listInputFirewalls(tables),
       otherFirewalls: other && { backend: other, firewalls: listInputFirewalls(commands.read(other)) },
       unreadableTables: backend === 'nft' ? commands.unreadableTables : [],
       claims: normalizePacketRules(
-        readAddresses({ IPv4: toPlainTables(tables.IPv4), IPv6: toPlainTables(tables.IPv6) }),
+        readPerAddressRules({ IPv4: fromPortableTables(tables.IPv4), IPv6: fromPortableTables(tables.IPv6) }),
       ).claims,
       firewalls: probe.listFirewalls(),
     };

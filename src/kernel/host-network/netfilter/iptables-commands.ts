@@ -51,7 +51,7 @@ export class IptablesCommands {
    * nft. An example is `ip filter`.
    */
   get unreadableTables(): readonly string[] {
-    return this.#completer?.unreadable.tables ?? [];
+    return this.#completer?.unreadableChains.tables ?? [];
   }
 
   /** The backend of plain `iptables` on this host. Versions before 1.8 have only legacy and print no backend. */
@@ -149,7 +149,7 @@ export class IptablesCommands {
   }
 
   /** Like `write`, but blocks. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
-  replace(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
+  writeNow(backend: NetfilterBackend, desired: FamilyTables, observed: FamilyTables): void {
     this.runNow(this.write(backend, desired, observed));
   }
 
@@ -165,7 +165,7 @@ export class IptablesCommands {
       const restore = (input: string): CommandSteps<void> => this.#commit(backend, family, input);
       // A table with rules that were written with nft needs another way of writing, which unreadable-chains.ts
       // provides.
-      const unreadable = backend === 'nft' ? this.#completer?.unreadable : undefined;
+      const unreadable = backend === 'nft' ? this.#completer?.unreadableChains : undefined;
       for (const input of [format(desired[family], observed[family]) ?? []].flat())
         yield* unreadable?.write(nftFamilies[family], input, restore) ?? restore(input);
     }
@@ -182,7 +182,7 @@ export class IptablesCommands {
   }
 
   /** Whether the host has the commands of a backend. */
-  has(backend: NetfilterBackend): boolean {
+  hasBackend(backend: NetfilterBackend): boolean {
     return this.#run(`iptables-${backend}-restore`, ['--version']).status === 0;
   }
 
@@ -224,12 +224,12 @@ function netfilterError(command: string, result: CommandResult): LvsError {
     {
       operation: command,
       hint: hintFor(stderrText),
-      ...(contention.test(stderrText) && { errno: errno.EBUSY }),
+      ...(contentionPattern.test(stderrText) && { errno: errno.EBUSY }),
     },
   );
 }
 
-const contention = /ETIMEDOUT|xtables lock|temporarily unavailable/;
+const contentionPattern = /ETIMEDOUT|xtables lock|temporarily unavailable/;
 
 /** Whether a command failed because of other programs or load, which says nothing about what the kernel supports. */
 export function isContention(error: unknown): boolean {
@@ -238,7 +238,7 @@ export function isContention(error: unknown): boolean {
 
 function hintFor(stderrText: string): string {
   if (/permission denied|not permitted/i.test(stderrText)) return 'Run as root or with CAP_NET_ADMIN.';
-  if (contention.test(stderrText))
+  if (contentionPattern.test(stderrText))
     return 'It took too long. Give the director more CPU, and check that no other program holds the xtables lock.';
   return 'Check that the kernel has the netfilter modules that the message names (nft_compat, xt_multiport, xt_ipvs, xt_conntrack, xt_TCPMSS, xt_MASQUERADE, xt_CT, xt_addrtype, xt_owner), or choose the other iptables backend in the director configuration. On RHEL 10, the modules are in the package kernel-modules-extra.';
 }

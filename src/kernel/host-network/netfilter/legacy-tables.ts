@@ -22,8 +22,8 @@ const entryLayouts = {
   IPv6: { nextOffset: 142, counters: 152, length: 168 },
 } as const;
 /**
- * The largest table whose rules a fingerprint hashes unless it must be exact. That is about two thousand rules, and
- * reading and hashing them takes a fraction of a millisecond.
+ * The largest table whose rules are hashed for a fingerprint that need not be exact. That is about two thousand rules,
+ * and reading and hashing them takes a fraction of a millisecond.
  */
 const maxHashedBytes = 512 * 1024;
 
@@ -91,7 +91,8 @@ export class LegacyTables {
     for (const [family, table] of tables) {
       const info = Buffer.alloc(IPT_GETINFO_LENGTH);
       info.write(table, 'latin1');
-      if (this.#libc.getsockopt(...this.#query(family, IPT_SO_GET_INFO, info)) < 0) return undefined;
+      if (this.#libc.getsockopt(...this.#buildGetsockoptArguments(family, IPT_SO_GET_INFO, info)) < 0)
+        return undefined;
       onCount?.(viewOf(info).getUint32(76, isLittleEndianHost));
       const size = viewOf(info).getUint32(80, isLittleEndianHost);
       const hash = isExact || size <= maxHashedBytes ? yield* this.#hashRules(family, table, size) : '';
@@ -116,7 +117,7 @@ export class LegacyTables {
     const entries = buffer.subarray(0, needed);
     entries.write(table, 'latin1');
     viewOf(entries).setUint32(32, size, isLittleEndianHost);
-    if ((yield this.#query(family, IPT_SO_GET_ENTRIES, entries)) < 0) return undefined;
+    if ((yield this.#buildGetsockoptArguments(family, IPT_SO_GET_ENTRIES, entries)) < 0) return undefined;
     const hash = createHash('sha1');
     for (let rest = entries.subarray(IPT_GET_ENTRIES_LENGTH); rest.length > 0;) {
       const length = clearCounters(rest, family);
@@ -128,7 +129,7 @@ export class LegacyTables {
     return hash.digest('base64');
   }
 
-  #query(family: IpFamily, option: number, value: Buffer): Parameters<Libc['getsockopt']> {
+  #buildGetsockoptArguments(family: IpFamily, option: number, value: Buffer): Parameters<Libc['getsockopt']> {
     const [domain, level] = family === 'IPv4' ? [AF_INET, SOL_IP] : [AF_INET6, SOL_IPV6];
     const fd = this.#sockets.get(family) ?? this.#libc.socket(domain, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
     this.#sockets.set(family, fd);

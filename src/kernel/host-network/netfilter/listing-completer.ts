@@ -31,12 +31,12 @@ interface Commands {
 }
 
 export class ListingCompleter {
-  readonly unreadable: UnreadableChains;
+  readonly unreadableChains: UnreadableChains;
   readonly #nftables: NativeAccess;
   readonly #commands: Commands;
 
   constructor(nftables: NativeAccess, commands: Commands) {
-    this.unreadable = new UnreadableChains(nftables);
+    this.unreadableChains = new UnreadableChains(nftables);
     this.#nftables = nftables;
     this.#commands = commands;
   }
@@ -49,14 +49,15 @@ export class ListingCompleter {
   ): CommandSteps<string> {
     // iptables leaves the sets of nftables out of a rule without an error, so a table with sets is read chain by chain.
     const hasSets = (name: TableName): boolean =>
-      result?.stdout.includes(`*${name}\n`) === true && this.unreadable.hasSets(nftFamilies[family], name);
+      result?.stdout.includes(`*${name}\n`) === true &&
+      this.unreadableChains.hasSets(nftFamilies[family], name);
     const isListedCorrectly =
       !failedOnNativeRule(result) &&
       !(table === undefined ? tableNames : [table]).some(hasSets) &&
       !(yield* this.#misprintsFilter(family, read()));
     if (isListedCorrectly) {
       const text = read();
-      this.unreadable.forget(
+      this.unreadableChains.forget(
         (chainName) =>
           chainName.family === nftFamilies[family] && chainName.table === (table ?? chainName.table),
       );
@@ -78,8 +79,8 @@ export class ListingCompleter {
     if (failedOnNativeRule(result)) return yield* this.#listByBisection(family, table, names);
     const chains = yield* splitTableText(table, read());
     const place = { family: nftFamilies[family], table };
-    const misprinted = this.unreadable.listMisprinted(place.family, table, chains);
-    this.unreadable.forget(
+    const misprinted = this.unreadableChains.listMisprinted(place.family, table, chains);
+    this.unreadableChains.forget(
       (chainName) =>
         chainName.family === place.family &&
         chainName.table === table &&
@@ -87,10 +88,10 @@ export class ListingCompleter {
         !misprinted.includes(chainName.name),
     );
     for (const name of misprinted) {
-      // If iptables cannot list a firewall at all, we take it for one that was written with nft, and do not open our
-      // ports in it. One that iptables only misprints is not treated so, because earlier releases have opened our ports
-      // in it, and they must stay open.
-      const chain = this.unreadable.printChain({ ...place, name }, false, chains.get(name));
+      // A firewall that iptables cannot list at all counts as written with nft, and we do not open our ports in it. A
+      // firewall that iptables only misprints does not count so. Earlier releases have opened our ports in it, and they
+      // must stay open.
+      const chain = this.unreadableChains.printChain({ ...place, name }, false, chains.get(name));
       if (chain === undefined) chains.delete(name);
       else chains.set(name, chain);
     }
@@ -101,7 +102,7 @@ export class ListingCompleter {
     const start = saved.indexOf('*filter\n');
     if (start < 0) return false;
     const chains = yield* splitTableText('filter', saved.slice(start, saved.indexOf('\nCOMMIT', start) + 1));
-    return this.unreadable.listMisprinted(nftFamilies[family], 'filter', chains).length > 0;
+    return this.unreadableChains.listMisprinted(nftFamilies[family], 'filter', chains).length > 0;
   }
 
   *#listAll(family: IpFamily, table: TableName): CommandSteps<SavedChains> {
@@ -131,7 +132,10 @@ export class ListingCompleter {
       // If our jumps go into this backend, a firewall that was written with nft is shown as if it denied nothing. Our
       // jumps then do not bypass it, and its administrator decides which ports are open.
       const hidesNative = this.#commands.backendInUse === 'nft';
-      const chain = this.unreadable.printChain({ family: nftFamilies[family], table, name }, hidesNative);
+      const chain = this.unreadableChains.printChain(
+        { family: nftFamilies[family], table, name },
+        hidesNative,
+      );
       return new Map(chain && [[name, chain]]);
     }
     const half = names.length >> 1;

@@ -22,7 +22,10 @@ const payloads: Readonly<Record<string, 'Port' | 'Source'>> = {
   '1,8,16': 'Source',
 };
 
-/** Counts the options that iptables must print for a rule. Returns Infinity if it cannot print one of them. */
+/**
+ * Counts the match options that iptables must print for a netlink rule. Returns Infinity if it cannot print one of
+ * them.
+ */
 export function countConditions(message: MessageReader): number {
   let [count, wasComparison] = [0, false];
   let loadedField: ReturnType<typeof readPayload>;

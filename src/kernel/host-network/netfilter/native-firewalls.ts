@@ -23,7 +23,7 @@ const NFTA_SET_ELEM_LIST_SET = 2;
 
 interface TableCopy {
   /** The number of edits of the table that notifications had reported when the last read began. */
-  edits: number | undefined;
+  editCount: number | undefined;
   isReading: boolean;
   rules: readonly NativeRule[];
 }
@@ -48,7 +48,7 @@ export class NativeFirewalls {
     const tables = new Map<string, TableCopy>();
     const found = [...Map.groupBy(chains, ({ family, table }) => `${family} ${table}`)].flatMap(
       ([tableName, tableChains]) => {
-        const copy = this.#tables?.get(tableName) ?? { edits: undefined, isReading: false, rules: [] };
+        const copy = this.#tables?.get(tableName) ?? { editCount: undefined, isReading: false, rules: [] };
         tables.set(tableName, copy);
         if (tableChains[0] !== undefined) void this.#update(copy, tableChains[0]);
         return findNativeStateRules(
@@ -82,7 +82,7 @@ export class NativeFirewalls {
   async #update(copy: TableCopy, chain: BaseChain): Promise<void> {
     const nftables = this.#nftables;
     const edits = nftables.countRuleEdits(chain.family, chain.table);
-    if (copy.isReading || copy.edits === edits) return;
+    if (copy.isReading || copy.editCount === edits) return;
     copy.isReading = true;
     const request = tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain);
     const rules =
@@ -91,7 +91,8 @@ export class NativeFirewalls {
         : await nftables.dumpInBackground(request, decodeNativeRule);
     copy.isReading = false;
     if (rules === undefined) return;
-    copy.edits = edits;
+    copy.editCount = edits;
+    // A rule that looks the conntrack state up in a set or map is replaced by one rule for each verdict.
     copy.rules = rules.flatMap((rule) =>
       rule.set === undefined ? rule : resolveSet(rule, this.#readSet(chain, rule.set)),
     );

@@ -1,10 +1,10 @@
 /**
  * Completes the iptables-like text of a native rule (one that was written with nft) with the elements of the sets that
  * it names. What cannot be read is printed as a placeholder: `unreadableMatch` for any condition,
- * `unreadablePortsModule` for one on ports alone, and `unreadableVerdict` for a target.
+ * `unreadablePortsModule` for one on ports alone, and `verdictMapTarget` for a target.
  */
 import type { MessageReader } from '#netlink';
-import { unreadablePortsModule, unreadableVerdict } from '../firewall/foreign-rule.ts';
+import { unreadablePortsModule, verdictMapTarget } from '../firewall/foreign-rule.ts';
 import { decodeStateElements, findAttribute, listItems, mayAdmitNew } from './native-rules.ts';
 import { unreadableMatch, type PrintedRule } from './native-text.ts';
 import { tableRequest, type NftablesClient } from './nftables-client.ts';
@@ -43,7 +43,7 @@ export function resolveSets({ text, stateMap }: PrintedRule, chain: ChainName, n
   // new clients, and so is printed as a DROP.
   return elements === undefined || elements.some(mayAdmitNew)
     ? resolved
-    : resolved.replace(`-j ${unreadableVerdict}`, '-j DROP');
+    : resolved.replace(`-j ${verdictMapTarget}`, '-j DROP');
 }
 
 function elementsRequest(chain: ChainName, name: string): ReturnType<typeof tableRequest> {

@@ -4,7 +4,7 @@
  * select any clients, or `unreadablePortsModule` if it tests only ports.
  */
 import type { MessageReader } from '#netlink';
-import { unreadablePortsModule, unreadableVerdict } from '../firewall/foreign-rule.ts';
+import { unreadablePortsModule, verdictMapTarget } from '../firewall/foreign-rule.ts';
 import { countConditions } from './misprints.ts';
 import { findAttribute, listExpressions, type Expression } from './native-rules.ts';
 import { NFGENMSG_LENGTH } from './nftables-events.ts';
@@ -22,7 +22,7 @@ export interface PrintedRule {
    */
   readonly isIptablesFirewall: boolean;
   /** The number of options that iptables must print for the rule; see `countConditions`. */
-  readonly conditions: number;
+  readonly conditionCount: number;
 }
 
 export const unreadableMatch = '-m unreadable';
@@ -30,8 +30,8 @@ export const unreadableMatch = '-m unreadable';
  * Stands for any comment. Only its presence matters, because a DROP with a comment does not count as the final rule of
  * a firewall.
  */
-const comment = '-m comment --comment ...';
-const syn = '--tcp-flags FIN,SYN,RST,ACK SYN';
+const commentPlaceholder = '-m comment --comment ...';
+const synMatch = '--tcp-flags FIN,SYN,RST,ACK SYN';
 
 // include/uapi/linux/netfilter/nf_tables.h and nf_tables_compat.h
 export const NFTA_RULE_HANDLE = 3;
@@ -88,7 +88,7 @@ const nonTestingExpressions: ReadonlySet<string> = new Set(
 export function printNativeRule(message: MessageReader): PrintedRule {
   const attribute = (type: number) => findAttribute(message.attributes(NFGENMSG_LENGTH, 'rule'), type);
   const { matches, verdict, hasIptablesState } = readExpressions(message);
-  if (attribute(NFTA_RULE_USERDATA) !== undefined) matches.push(comment);
+  if (attribute(NFTA_RULE_USERDATA) !== undefined) matches.push(commentPlaceholder);
   const target = verdict?.target;
   const words = [
     ...new Set(matches.map((match) => match ?? unreadableMatch)),
@@ -100,7 +100,7 @@ export function printNativeRule(message: MessageReader): PrintedRule {
     target,
     stateMap: verdict?.stateMap,
     isIptablesFirewall: hasIptablesState && target === 'ACCEPT',
-    conditions: countConditions(message),
+    conditionCount: countConditions(message),
   };
 }
 
@@ -111,8 +111,8 @@ function readExpressions(message: MessageReader) {
   let loads: readonly Load[] = [];
   let verdict: Verdict | undefined;
   let [hasIptablesState, hasVerdictMap, isRewritten] = [false, false, false];
-  // Whether the rule has an unreadable part that is known to select no clients, such as a named counter. That part is
-  // printed as `-m unreadable`, unless the rule already has the placeholder for unreadable ports.
+  // Whether the rule has a part that cannot be printed but does not distinguish between clients, such as a named
+  // counter. That part is printed as `-m unreadable`, unless the rule already has the placeholder for unreadable ports.
   let hasHarmlessUnreadable = false;
   for (const expression of listExpressions(message)) {
     const { name, data } = expression;
@@ -236,7 +236,7 @@ function printComparison(expression: Expression, loads: readonly Load[], isTcp: 
   const not = isNegated ? '! ' : '';
   if (field === 'state') return printStateTest(value, mask, isNegated);
   if (field === '--tcp-flags')
-    return isTcp && value.length === 1 && isSyn(mask?.[0], value[0]) ? not + syn : undefined;
+    return isTcp && value.length === 1 && isSyn(mask?.[0], value[0]) ? not + synMatch : undefined;
   if (mask !== undefined) return undefined;
   if (field === '--dport') return value.length === 2 ? `${not}--dport ${value.readUInt16BE()}` : undefined;
   // For iptables, the protocol 0 means all.
@@ -260,12 +260,16 @@ function printStateTest(value: Buffer, mask: Buffer | undefined, isNegated: bool
 }
 
 /**
- * Prints `--state` and not `--ctstate`, so that no rule is taken for a jump of kube-proxy, which we would move, and so
- * write anew.
- * @param others the state bits in which nf_tables and the match of iptables differ
+ * Prints `--state` and not `--ctstate`, so that no rule is mistaken for one of kube-proxy's jumps. We move those jumps
+ * by deleting and adding them, which would replace the rule with this approximate text.
+ * @param variantStateBits the state bits in which nf_tables and the match of iptables differ
  */
-function printStates(bits: number, others: Record<string, number>, isNegated: boolean): string | undefined {
-  const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, ...others });
+function printStates(
+  bits: number,
+  variantStateBits: Record<string, number>,
+  isNegated: boolean,
+): string | undefined {
+  const states = Object.entries({ INVALID: 1, ESTABLISHED: 2, RELATED: 4, NEW: 8, ...variantStateBits });
   const names = states.flatMap(([name, bit]) => ((bits & bit) === 0 ? [] : name));
   // `SNAT` and `DNAT` are virtual states of the conntrack match, which `-m state` cannot express on their own.
   if (names.every((name) => name.endsWith('NAT'))) return undefined;
@@ -282,7 +286,7 @@ function printMatch(name: string, info: Buffer): string | undefined {
   const isAnySource = readU16(0) === 0 && readU16(2) === 65_535;
   switch (name) {
     case 'comment':
-      return comment;
+      return commentPlaceholder;
     case 'conntrack':
       // The flag 0x2000 only tells that the user wrote `-m state`.
       if ((readU16(146) & ~0x2000) !== 1) return undefined;
@@ -290,7 +294,7 @@ function printMatch(name: string, info: Buffer): string | undefined {
     case 'tcp':
     case 'udp':
       if (name === 'tcp' && isSyn(info[9], info[10]) && isAnySource && areZero(8, 9) && areZero(11, 12))
-        return `--dport ${readU16(4)}:${readU16(6)} ${syn}`.replace('--dport 0:65535 ', '');
+        return `--dport ${readU16(4)}:${readU16(6)} ${synMatch}`.replace('--dport 0:65535 ', '');
       return isAnySource && areZero(8, name === 'tcp' ? 12 : 9)
         ? `--dport ${readU16(4)}:${readU16(6)}`
         : undefined;
@@ -312,7 +316,7 @@ function readMap(expression: Expression, loads: readonly Load[]): Verdict | unde
   if (name !== 'lookup' || data(NFTA_LOOKUP.DREG) === undefined) return undefined;
   const isByState = isUnmaskedLoad(findTested(loads, expression, NFTA_LOOKUP.SREG), 'state');
   const stateMap = isByState ? data(NFTA_LOOKUP.SET)?.string('set') : undefined;
-  return { option: '-j', target: unreadableVerdict, stateMap };
+  return { option: '-j', target: verdictMapTarget, stateMap };
 }
 
 function readVerdict({ name, data }: Expression): Verdict | undefined {
@@ -329,6 +333,6 @@ function readVerdict({ name, data }: Expression): Verdict | undefined {
   const chain = part(NFTA_VERDICT.CHAIN)?.string('chain');
   // nft allows names that would be read as something else.
   if (chain !== undefined && !/^(?!RETURN$)[^-!"\s]\S*$/.test(chain))
-    return { option: '-j', target: unreadableVerdict };
+    return { option: '-j', target: verdictMapTarget };
   return { option: (code | 0) === NFT_GOTO ? '-g' : '-j', target: chain ?? verdicts[code | 0] };
 }

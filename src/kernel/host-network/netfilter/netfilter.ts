@@ -6,7 +6,7 @@ import { compareText, type IpFamily } from '#base';
 import type { InputFirewalls, OtherFirewalls } from '../firewall/catch-alls.ts';
 import { withoutFragileMatches } from '../rules/older-iptables.ts';
 import { IptablesCommands, ipFamilies, isContention, type FamilyTables } from './iptables-commands.ts';
-import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWide } from '../rules/packet-rules.ts';
+import { emptyPacketRules, hasTrait, isSamePacketRules, withHostWideRules } from '../rules/packet-rules.ts';
 import { readVrrpRelay, readRuleTables } from '../rules/read-rules.ts';
 import type { RunCommand, StartCommand, CommandSteps } from './run-command.ts';
 import type { NetfilterBackend, RuleChangeProbe } from './rule-change-probe.ts';
@@ -16,7 +16,7 @@ import type { RuleTables } from '../rules/chain-parts.ts';
 import { ignoreMisplacedInputJumps, isSameRuleTables, movesJumps } from '../rules/saved-rules.ts';
 import type { HostChain, NatChainName, PacketRules, FirewallStateRule } from '../types.ts';
 import { chooseBackend, readBackendUse } from './backend-choice.ts';
-import { OtherBackend } from './other-backend.ts';
+import { UnusedIptablesBackend } from './other-backend.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /**
@@ -63,7 +63,7 @@ export class Netfilter {
   readonly #probe: RuleChangeProbe;
   readonly #configuredBackend: NetfilterBackend | 'auto';
   #backend: NetfilterBackend | undefined;
-  #cachedOtherRules: OtherBackend | undefined;
+  #cachedOtherRules: UnusedIptablesBackend | undefined;
   readonly #nftables: RuleMirrorOptions['nftables'];
   /** The in-memory copy of the kernel's rules, here called the mirror. It is created at first use. */
   #cachedMirror: RuleMirror | undefined;
@@ -89,8 +89,8 @@ export class Netfilter {
    * - `unknown`: nothing has been read back yet.
    * - `awaited`: the next read decides.
    * - `ours`: the rules read back as we wrote them.
-   * - `doubted`: they did so before, and a repair has been written since. If that reads back differently, the spelling
-   *   is learnt anew only after the next repair, because another program may have edited a rule just after the first.
+   * - `doubted`: it was `ours`, and a repair has been written since. If the repair reads back differently, another
+   *   program may just have edited a rule again. So the spelling is learnt anew only after one more repair.
    * - Tables: our rules as they read back, in another spelling.
    */
   #spelling: 'unknown' | 'awaited' | 'ours' | 'doubted' | FamilyTables = 'unknown';
@@ -135,7 +135,7 @@ export class Netfilter {
   }
 
   /** Whether foreign rules, at the last read, might deny the directors' connection sync if it bypassed conntrack. */
-  get needsTrackedPeers(): boolean {
+  get needsTrackedSync(): boolean {
     return this.#cachedMirror?.needsTrackedPeers === true;
   }
 
@@ -195,9 +195,9 @@ export class Netfilter {
 
   #readMirror(): PacketRules | undefined {
     if (this.#otherRules.hasOwnRules()) return undefined;
-    if (this.#observed?.reads !== this.#mirror.reads) {
+    if (this.#observed?.reads !== this.#mirror.readCount) {
       const rules = this.#interpret();
-      this.#observed = { reads: this.#mirror.reads, rules };
+      this.#observed = { reads: this.#mirror.readCount, rules };
     }
     return this.#observed.rules;
   }
@@ -240,7 +240,7 @@ export class Netfilter {
 
   *#apply(rules: PacketRules): CommandSteps<void> {
     // The caller may pass rules that were read with the marks of version 0.1.0, but only current marks are written.
-    const normalized = withHostWide(rules, { hasLegacyMarks: false });
+    const normalized = withHostWideRules(rules, { hasLegacyMarks: false });
     this.#mirror.poll();
     const observedRules = this.#readMirror();
     if (observedRules === undefined || this.#isOutdated || !isSamePacketRules(observedRules, normalized))
@@ -268,7 +268,7 @@ export class Netfilter {
   #adopt(rules: PacketRules): void {
     this.#render(rules);
     this.#rendered = rules;
-    this.#observed = { reads: this.#mirror.reads, rules };
+    this.#observed = { reads: this.#mirror.readCount, rules };
   }
 
   #render(rules: PacketRules): void {
@@ -361,14 +361,14 @@ export class Netfilter {
     let firstFailure: { readonly backend: NetfilterBackend; readonly error: unknown } | undefined;
     for (;;) {
       const { want, have } = yield* this.#prepare(rules);
-      const { reads } = this.#mirror;
-      if (isSameFamilyTables(want, have)) return reads;
+      const { readCount } = this.#mirror;
+      if (isSameFamilyTables(want, have)) return readCount;
       if (yield* this.#switchIfNftFails()) continue;
       try {
         yield* this.#mirror.write(want, have, readsBack);
         this.#isQueueAccepted ||= this.#queuesResets === true && hasTrait(rules, 'claims');
         if (readsBack) this.#spelling = this.#spelling === 'ours' ? 'doubted' : 'awaited';
-        return readsBack ? this.#mirror.reads : reads;
+        return readsBack ? this.#mirror.readCount : readCount;
       } catch (error) {
         if (firstFailure !== undefined && firstFailure.backend !== this.#backend) {
           this.#use(firstFailure.backend);
@@ -398,7 +398,7 @@ export class Netfilter {
     this.#render(rules);
     const difference = this.#compare();
     const { want, have } = difference;
-    if (this.#mirror.reads > 0 && !ipFamilies.some((family) => movesJumps(want[family], have[family])))
+    if (this.#mirror.readCount > 0 && !ipFamilies.some((family) => movesJumps(want[family], have[family])))
       return difference;
     yield* this.#mirror.refresh(false);
     return this.#compare();
@@ -424,8 +424,12 @@ export class Netfilter {
     this.apply(emptyPacketRules);
   }
 
-  get #otherRules(): OtherBackend {
-    return (this.#cachedOtherRules ??= new OtherBackend(this.#otherBackend(), this.#commands, this.#probe));
+  get #otherRules(): UnusedIptablesBackend {
+    return (this.#cachedOtherRules ??= new UnusedIptablesBackend(
+      this.#otherBackend(),
+      this.#commands,
+      this.#probe,
+    ));
   }
 
   #otherBackend(): NetfilterBackend {
@@ -443,7 +447,7 @@ export class Netfilter {
   /** Falls back to the other backend, because the kernel may lack what the chosen one needs. */
   #switchBackend(): boolean {
     const other = this.#otherBackend();
-    if (this.#configuredBackend !== 'auto' || !this.#commands.has(other)) return false;
+    if (this.#configuredBackend !== 'auto' || !this.#commands.hasBackend(other)) return false;
     this.#use(other);
     return true;
   }
@@ -474,7 +478,7 @@ function hasSameShape(a: FamilyTables, b: FamilyTables): boolean {
 
 /**
  * Formats the shape of tables, which no spelling changes: the names of chains with their numbers of rules, and where
- * the jumps are. `isHidden` marks a jump on the wrong side of a foreign rule, and `isBypassed` one whose additional
+ * the jumps are. `isHidden` marks a jump on the wrong side of a foreign rule, and `lacksExtraJumps` one whose additional
  * jumps are missing or misplaced.
  */
 function formatShape(tables: RuleTables): string {
@@ -486,7 +490,9 @@ function formatShape(tables: RuleTables): string {
       return [
         name,
         ...chainShapes,
-        ...jumps.map(({ chain, isHidden, isBypassed }) => `${chain} ${isHidden ?? isBypassed}`).toSorted(),
+        ...jumps
+          .map(({ chain, isHidden, lacksExtraJumps }) => `${chain} ${isHidden ?? lacksExtraJumps}`)
+          .toSorted(),
       ].join(' ');
     })
     .join('\n');

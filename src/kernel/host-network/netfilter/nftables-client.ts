@@ -11,7 +11,7 @@ import {
   type NetlinkRequest,
 } from '#netlink';
 import {
-  ChangeLog,
+  ChainChangeLog,
   decodeSetEdit,
   familyNames,
   formatChainName,
@@ -66,13 +66,16 @@ export const ownTables = {
 
 export const isOwnTable = ({ table }: ChainName): boolean => Object.values<string>(ownTables).includes(table);
 
-/** Holds what a sync of kube-proxy reports at 10,000 Services. It is a limit, and an empty queue takes no memory. */
+/**
+ * The size limit of the socket's queue, which holds the notifications of one sync of kube-proxy at 10,000 Services. An
+ * empty queue takes no memory.
+ */
 const eventQueueBytes = 32 * 1024 * 1024;
 /** The most notifications that are read in one turn of the event loop. That is about 10 ms of work. */
 const datagramsPerTurn = 500;
 
 /** In a kernel without nf_tables every query runs modprobe, so this many are skipped after one has failed. */
-const skippedQueries = 1000;
+const queriesSkippedAfterFailure = 1000;
 
 /** A chain that is attached to a hook. */
 export interface BaseChain extends ChainName {
@@ -103,13 +106,13 @@ export class NftablesClient {
   #queriesToSkip = 0;
   #monitor: NetlinkMonitor | undefined;
   #nextTurn: NodeJS.Immediate | undefined;
-  readonly #changeLog = new ChangeLog();
+  readonly #changeLog = new ChainChangeLog();
   /** Undefined until the first dump. Notifications then keep it current, because a dump has every chain of kube-proxy. */
   #baseChains: Map<string, BaseChain> | undefined;
   /** The base chains that must be queried again, because a notification has named them. */
   readonly #staleChains = new Map<string, ChainName>();
   /** The counts of `countSetEdits` and `countRuleEdits`. Only the tables that callers have named are counted. */
-  readonly #edits = new Map<string, number>();
+  readonly #editCounts = new Map<string, number>();
   #isOverrun = false;
   /**
    * How often the base chains were searched for after lost notifications. Each loss counts as an edit of every table.
@@ -164,8 +167,8 @@ export class NftablesClient {
   }
 
   #countEdits(key: string): number {
-    const count = this.#edits.get(key) ?? 0;
-    this.#edits.set(key, count);
+    const count = this.#editCounts.get(key) ?? 0;
+    this.#editCounts.set(key, count);
     return count + this.#searchCount;
   }
 
@@ -278,8 +281,8 @@ export class NftablesClient {
       const chain = this.#changeLog.add(message);
       const key =
         chain === undefined ? `sets ${decodeSetEdit(message)}` : `rules ${chain.family} ${chain.table}`;
-      const edits = this.#edits.get(key);
-      if (edits !== undefined) this.#edits.set(key, edits + 1);
+      const edits = this.#editCounts.get(key);
+      if (edits !== undefined) this.#editCounts.set(key, edits + 1);
       if (chain !== undefined && (chain.hasHook || this.#baseChains?.has(chain.key) === true))
         this.#staleChains.set(chain.key, chain);
     };
@@ -332,7 +335,7 @@ export class NftablesClient {
     } catch (error) {
       // Only a kernel with nf_tables can say that a table does not exist.
       this.#hasReplied ||= isLvsError(error, 'LVS_KERNEL_REFUSED') && error.errno === errno.ENOENT;
-      if (!this.#hasReplied) this.#queriesToSkip = skippedQueries;
+      if (!this.#hasReplied) this.#queriesToSkip = queriesSkippedAfterFailure;
       return undefined;
     }
   }
@@ -372,7 +375,7 @@ export function listTables(chains: readonly ChainName[]): readonly string[] {
   return [...new Set(chains.map(({ family, table }) => `${family} ${table}`))].toSorted();
 }
 
-/** Whether a chain is none of the built-in ones of iptables-nft. */
+/** Whether a chain is a native one of nftables, and not a built-in chain of iptables-nft. */
 export function isNativeChain({ family, table, name }: BaseChain): boolean {
   return !/^ip6? (?:filter|mangle|nat|raw|security) (?:PREROUTING|INPUT|FORWARD|OUTPUT|POSTROUTING)$/.test(
     formatChainName({ family, table, name }),

@@ -33,7 +33,7 @@ export const formatChainName = ({ family, table, name }: ChainName): string => `
 export interface ChainChange extends ChainName {
   /** The number of commits that have changed it. */
   commits: number;
-  // The serial number of the last commit that has changed it, as `ChangeLog` counts commits.
+  // The serial number of the last commit that has changed it, as `ChainChangeLog` counts commits.
   lastCommit: number;
   /** Negative if it has shrunk. */
   addedRules: number;
@@ -56,7 +56,7 @@ export function decodeSetEdit(message: MessageReader): string | undefined {
 const maxChains = 10_000;
 
 /** Sums up the notifications of nf_tables by chain. */
-export class ChangeLog {
+export class ChainChangeLog {
   readonly #changes = new Map<string, ChainChange>();
   #isLost = false;
   #commit = 0;

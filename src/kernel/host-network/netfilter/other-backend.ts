@@ -10,7 +10,7 @@ import type { CommandSteps } from './run-command.ts';
  * and cleared of the rules that an earlier director has left there. A method that returns `CommandSteps` is a generator
  * that yields the iptables commands for its caller to run.
  */
-export class OtherBackend {
+export class UnusedIptablesBackend {
   readonly #backend: NetfilterBackend;
   readonly #commands: IptablesCommands;
   readonly #probe: RuleChangeProbe;
@@ -30,8 +30,8 @@ export class OtherBackend {
   }
 
   /**
-   * Whether this backend has rules of ours, which is checked once. An earlier director may have used it, before a
-   * change of the configuration, of the host's iptables or of the host's firewall led to another choice. Those rules
+   * Whether this backend has rules of ours, which is checked once. An earlier director may have used this backend,
+   * since the choice depends on the configuration, the host's iptables and the host's firewall. Its leftover rules
    * would keep rejecting and marking packets, and no cleanup would find them.
    */
   hasOwnRules(): boolean {

@@ -66,7 +66,7 @@ export interface ResetPolicy {
    * Whether the host's resets and ICMP errors are correct, and so pass. Called once for each family that has packets in
    * the queue `answers`.
    */
-  isCorrect(family: IpFamily): ResetVerdict;
+  canPassReplies(family: IpFamily): ResetVerdict;
   /**
    * Whether to drop a reset that replies to a SYN. The reset passes if the promise is still pending after `maxWaits`
    * calls of `issueVerdicts`.
@@ -120,7 +120,7 @@ export class ResetQueue {
       const family = message.u8(0) === AF_INET6 ? 'IPv6' : 'IPv4';
       const packet = decodeQueuedPacket(message);
       const reset = readTcp(readAttribute(message, NFQA_PAYLOAD), family);
-      const verdict = packet.queue === 'refusals' || (verdicts[family] ??= policy.isCorrect(family));
+      const verdict = packet.queue === 'refusals' || (verdicts[family] ??= policy.canPassReplies(family));
       const isCorrect = typeof verdict === 'boolean' ? verdict : verdict(reset);
       this.#waiting.add(packet);
       if (!isCorrect || reset?.isRefusal !== true) return this.#decide(packet, isCorrect);

@@ -34,9 +34,9 @@ const IPSET_ATTR = {
 const IPSET_DATA = { TIMEOUT: 6, HASHSIZE: 18, MAXELEM: 19, ELEMENTS: 24 } as const;
 
 /**
- * The hash size of each set. `new`, `open`, `closing` and `closed` are states of a connection, `stray` has those that
- * no director has recorded, and `moved` has VIPs; see ring-transitions.ts. A rule cannot grow a set, and a bucket holds
- * 12 entries, so this bounds the memory.
+ * The number of hash buckets of each set. A rule cannot grow a set, and a bucket holds 12 entries, so this bounds the
+ * memory. The sets `new`, `open`, `closing` and `closed` hold the connections in that state, and `stray` the
+ * connections that no director has recorded. `moved` holds VIPs; see ring-transitions.ts.
  */
 const buckets: Readonly<Record<RingSet, number>> = {
   open: 2 ** 18,

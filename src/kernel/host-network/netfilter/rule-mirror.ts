@@ -60,7 +60,10 @@ function toChain(chain: ChainName): Chain | undefined {
   return family && table && { family, table, name: chain.name };
 }
 
-/** Counts the entries that these chains take in the legacy backend, where a chain has two besides its rules. */
+/**
+ * Counts the entries that these chains take in the legacy backend, where each chain takes two entries besides its
+ * rules.
+ */
 function countEntries(tables: FamilyTables): number {
   return ipFamilies
     .flatMap((family) => [...tables[family].values()].flatMap(({ chains }) => [...chains.values()]))
@@ -69,7 +72,7 @@ function countEntries(tables: FamilyTables): number {
 
 export class RuleMirror {
   /** The number of finished reads. */
-  reads = 0;
+  readCount = 0;
   readonly #options: RuleMirrorOptions;
   readonly #families: Readonly<Record<IpFamily, FamilyMirror>>;
   #stale: StaleChains = 'All';
@@ -140,7 +143,7 @@ export class RuleMirror {
     if (error !== undefined) throw error;
     this.#noteChanges();
     if (!this.#isStale) return;
-    if (!this.isLarge || this.reads === 0) this.#readNow();
+    if (!this.isLarge || this.readCount === 0) this.#readNow();
     else if (this.#reading === undefined)
       this.#readInBackground(undefined).catch((failure: unknown) => (this.#error = failure));
   }
@@ -159,7 +162,7 @@ export class RuleMirror {
     )
       this.#stale = 'All';
     if (this.#isStale)
-      yield* this.#beginRead(this.isLarge && this.reads > 0 ? undefined : this.#readExactFingerprint());
+      yield* this.#beginRead(this.isLarge && this.readCount > 0 ? undefined : this.#readExactFingerprint());
   }
 
   /** Looks in the background for the changes that `poll` cannot see. @throws LvsError LVS_NETFILTER_UNAVAILABLE */
@@ -183,9 +186,9 @@ export class RuleMirror {
   *write(want: FamilyTables, have: FamilyTables, readsBack: boolean): CommandSteps<void> {
     const { backend, commands, probe } = this.#options;
     this.#exactFingerprint = undefined;
-    const entries = probe.countLegacyRules();
+    const entryCountBefore = probe.countLegacyRules();
     yield* commands.write(backend, want, have);
-    for (const family of ipFamilies) this.#families[family].noteWrite(want[family], have[family]);
+    for (const family of ipFamilies) this.#families[family].recordWrite(want[family], have[family]);
     if (readsBack || ipFamilies.some((family) => movesJumps(want[family], have[family]))) {
       this.#cancelRead();
       this.#fingerprint = undefined;
@@ -199,7 +202,7 @@ export class RuleMirror {
       if (backend !== 'legacy') return;
       // A program that held the lock while we waited may have flushed our chains.
       this.#ruleCount = probe.countLegacyRules();
-      if (this.#ruleCount !== entries + countEntries(want) - countEntries(have)) this.#stale = 'All';
+      if (this.#ruleCount !== entryCountBefore + countEntries(want) - countEntries(have)) this.#stale = 'All';
     }
   }
 
@@ -236,7 +239,7 @@ export class RuleMirror {
         if (change.commits === 1 && isWritten(chain)) continue;
         this.#hasNewChains ||= change.isNew;
         // During a read, every changed chain counts as stale, because that read may add it to the watched chains.
-        if (this.#reading !== undefined || this.#families[chain.family].watches(chain.table, chain.name))
+        if (this.#reading !== undefined || this.#families[chain.family].isWatched(chain.table, chain.name))
           stale.push(chain);
       }
       this.#stale = merge(this.#stale, stale);
@@ -300,12 +303,12 @@ export class RuleMirror {
       );
       if (!this.isLarge && changed.length === 1) yield* this.#readWhole(changed);
       else if (stale === 'All' || !this.isLarge || !(yield* this.#tryReadStaleChains(stale))) {
-        if (!(yield* this.#tryReadWithoutServices())) yield* this.#readWhole(ipFamilies);
+        if (!(yield* this.#tryReadWithoutServiceChains())) yield* this.#readWhole(ipFamilies);
         this.#exactFingerprint = exactFingerprint;
       }
       for (const family of ipFamilies) yield* this.#families[family].analyse(this.isLarge);
       unread = [];
-      this.reads++;
+      this.readCount++;
     } finally {
       this.#reading = undefined;
       this.#stale = merge(this.#stale, unread);
@@ -328,9 +331,9 @@ export class RuleMirror {
    * Reads all but the chains of kube-proxy's Services, on which `iptables-save` would spend most of its time.
    * @returns false if there are too few such chains to gain from that, or if the read has failed
    */
-  *#tryReadWithoutServices(): CommandSteps<boolean> {
+  *#tryReadWithoutServiceChains(): CommandSteps<boolean> {
     const { nftables } = this.#options;
-    if (nftables === undefined || !this.#hasEvents || (this.reads > 0 && !this.isLarge)) return false;
+    if (nftables === undefined || !this.#hasEvents || (this.readCount > 0 && !this.isLarge)) return false;
     const all = (yield* nftables.listChains()) ?? [];
     const others = all.filter(({ table, name }) => table !== 'nat' || !serviceChainPattern.test(name));
     if (all.length - others.length <= chainsPerStep) return false;
@@ -354,7 +357,7 @@ export class RuleMirror {
    * @returns false if that is too much work, or has failed
    */
   *#tryReadStaleChains(stale: readonly Chain[]): CommandSteps<boolean> {
-    const watched = stale.filter(({ family, table, name }) => this.#families[family].watches(table, name));
+    const watched = stale.filter(({ family, table, name }) => this.#families[family].isWatched(table, name));
     return (
       watched.length <= chainsPerStep && (yield* this.#tryToList(watched, (chain) => this.#exists(chain)))
     );

@@ -1,4 +1,4 @@
-import { isTranslation, parseForeignRule } from '../firewall/foreign-rule.ts';
+import { isDestinationNat, parseForeignRule } from '../firewall/foreign-rule.ts';
 import type { CommandSteps } from './run-command.ts';
 
 /** A chain as iptables prints it. */
@@ -69,21 +69,21 @@ export function copySubstring(text: string): string {
 }
 
 /**
- * Reduces the `nat` chains of other programs to those that decide whether a rule of PREROUTING leads to DNAT. If it
- * does, one path to one DNAT rule is kept. So of all the chains of kube-proxy, only three are read and watched.
- * @param read returns undefined for a target that is no chain of another program
+ * Reduces the `nat` chains of other programs to those that decide whether a rule of PREROUTING leads to DNAT. If a rule
+ * does, only one path to one DNAT rule is kept. So of all the chains of kube-proxy, only three are read and watched.
+ * @param read returns undefined for a target that is not a chain of another program
  */
 export function* traceDnatPath(
   prerouting: SavedChain | undefined,
   read: (chain: string) => CommandSteps<SavedChain | undefined>,
 ): CommandSteps<SavedChains> {
-  const traces = new Map<string, Trace>();
+  const tracesByChain = new Map<string, Trace>();
   function* traceRule(line: string): CommandSteps<Trace> {
     const rule = parseForeignRule(line.replace(/^-A \S+ ?/, ''));
-    if (rule.target === '' || isTranslation(rule))
-      return { leadsToDnat: isTranslation(rule), chains: new Map() };
-    const trace = traces.get(rule.target) ?? (yield* traceChain(rule.target));
-    traces.set(rule.target, trace);
+    if (rule.target === '' || isDestinationNat(rule))
+      return { leadsToDnat: isDestinationNat(rule), chains: new Map() };
+    const trace = tracesByChain.get(rule.target) ?? (yield* traceChain(rule.target));
+    tracesByChain.set(rule.target, trace);
     return trace;
   }
   function* traceChain(name: string): CommandSteps<Trace> {

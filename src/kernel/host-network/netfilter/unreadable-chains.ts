@@ -5,13 +5,14 @@
  * inserts our jumps, which are then known by their handles, and deleted by netlink. The text of a jump that another
  * process has written is unknown, so that jump is replaced once.
  *
- * We *open* a firewall by jumps that accept our traffic before the rules that deny all the rest.
+ * We *open* a firewall by inserting jumps that accept our traffic before its catch-all, the rule that denies all the
+ * rest.
  */
 import { splitIntoChunks, LvsError } from '#base';
 import { isOpeningJump, parseForeignRule, formerlyReadableModule } from '../firewall/foreign-rule.ts';
 import { isClusterRule } from '../firewall/foreign-tables.ts';
 import { ownChainPattern } from '../own-chains.ts';
-import { isLastJump } from '../rules/extra-jumps.ts';
+import { isEndOfChainJump } from '../rules/extra-jumps.ts';
 import { normalizeSpelling } from '../rules/saved-rules.ts';
 import { countConditions, isMisprinted } from './misprints.ts';
 import { resolveSets } from './native-sets.ts';
@@ -110,20 +111,23 @@ export class UnreadableChains {
    * @returns undefined if the chain has gone
    */
   printChain(chain: ChainName, hidesNative: boolean, listed?: SavedChain): SavedChain | undefined {
-    const found = this.#dump(chain);
-    if (found === undefined || !this.#nftables.hasChain(chain)) return undefined;
+    const nativeRules = this.#dump(chain);
+    if (nativeRules === undefined || !this.#nftables.hasChain(chain)) return undefined;
     const key = formatChainName(chain);
     const base = this.#nftables.listBaseChains().find((baseChain) => formatChainName(baseChain) === key);
     const isNativeFirewall =
-      hidesNative && base !== undefined && chain.table === 'filter' && !this.#isOpenedByUs(chain, found);
+      hidesNative &&
+      base !== undefined &&
+      chain.table === 'filter' &&
+      !this.#mayOpenFirewall(chain, nativeRules);
     const { written = new Map<bigint, string>() } = this.#copies.get(key) ?? {};
     const lines = listLines(listed);
     const formerlyReadableHandles =
-      lines.length === found.length ? undefined : this.#findFormerlyReadable(chain, found);
+      lines.length === nativeRules.length ? undefined : this.#findFormerlyReadable(chain, nativeRules);
     // `unreadableMatch` is a placeholder for the matches that cannot be printed. `formerlyReadableModule` replaces it
     // in rules that iptables may still have shown when our jumps were placed.
     const print = (rule: PrintedRule, index: number): string => {
-      if (formerlyReadableHandles === undefined && !isMisprinted(rule.conditions, lines[index]))
+      if (formerlyReadableHandles === undefined && !isMisprinted(rule.conditionCount, lines[index]))
         return normalizeSpelling(lines[index]?.slice(`-A ${chain.name} `.length) ?? '');
       const writtenText = written.get(rule.handle) ?? '';
       if (isOwnJump(rule))
@@ -133,7 +137,7 @@ export class UnreadableChains {
         ? text.replace(unreadableMatch, `-m ${formerlyReadableModule}`)
         : text;
     };
-    const rules = found.map((rule, index) => ({ ...rule, text: print(rule, index) }));
+    const rules = nativeRules.map((rule, index) => ({ ...rule, text: print(rule, index) }));
     if (!ownChainPattern.test(chain.name))
       this.#copies.set(key, { chain, rules, written, formerlyReadableHandles });
     return {
@@ -151,7 +155,9 @@ export class UnreadableChains {
     if (this.#copies.size === 0) return yield* restore(input);
     for (const [part, table = ''] of input.matchAll(/^\*(\w+)\n[^]*?^COMMIT\n/gm)) {
       const edits = new Map<ChainCopy, Edit>();
-      const lines = part.split('\n').flatMap((line) => this.#translate(line, { family, table }, edits));
+      const lines = part
+        .split('\n')
+        .flatMap((line) => this.#rewriteRestoreLine(line, { family, table }, edits));
       const removals = edits.size === 0 ? [] : lines.filter((line) => line.startsWith('-X '));
       yield* restore(
         (removals.length === 0 ? lines : lines.filter((line) => !line.startsWith('-X '))).join('\n'),
@@ -165,7 +171,11 @@ export class UnreadableChains {
    * Rewrites a line for `iptables-restore` that edits an unreadable chain. A deletion is noted for netlink, and an
    * insertion gets the position that it has while the deleted rules are still there.
    */
-  #translate(line: string, table: Omit<ChainName, 'name'>, edits: Map<ChainCopy, Edit>): readonly string[] {
+  #rewriteRestoreLine(
+    line: string,
+    table: Omit<ChainName, 'name'>,
+    edits: Map<ChainCopy, Edit>,
+  ): readonly string[] {
     const [, verb, name = '', position, text = ''] = /^-([ADI]) (\S+) (?:(\d+) )?(.*)/.exec(line) ?? [];
     const copy = this.#copies.get(formatChainName({ ...table, name }));
     if (copy === undefined) return [line];
@@ -219,8 +229,8 @@ export class UnreadableChains {
   }
 
   /**
-   * Selects the rules that iptables may still have shown when our jumps were placed, so that the jumps already allow
-   * for them. A rule that came later may restrict clients in a way that our jumps ignore.
+   * Selects the rules that iptables may still have shown when our jumps were placed. The jumps already take those rules
+   * into account. A rule that came later may restrict clients in a way that our jumps ignore.
    */
   #findFormerlyReadable(chain: ChainName, found: readonly PrintedRule[]): ReadonlySet<bigint> {
     if (chain.table !== 'filter') return new Set();
@@ -248,18 +258,23 @@ export class UnreadableChains {
       );
     }
     // Handles rise within a table, so a rule with a lower handle than our jump is older. An ACCEPT counts even if it is
-    // newer: one that admits all clients alike does not make us write the jumps again, so their handles stay lower.
+    // newer. That is because we do not write the jumps again for an ACCEPT that admits all clients alike, so their
+    // handles stay lower.
     const all = this.#nftables.dump(tableRequest('NFT_MSG_GETRULE', NFT_MSG_GETRULE, chain), printNativeRule);
     const jumps = all?.filter(isOwnOpeningJump) ?? [];
-    const isFormerlyReadable = ({ handle, target, conditions }: PrintedRule): boolean =>
-      !isMisprinted(conditions, undefined) &&
+    const isFormerlyReadable = ({ handle, target, conditionCount }: PrintedRule): boolean =>
+      !isMisprinted(conditionCount, undefined) &&
       jumps.some((jump) => handle < jump.handle || target === 'ACCEPT');
     return new Set(found.filter(isFormerlyReadable).map(({ handle }) => handle));
   }
 
-  /** Whether we have opened this firewall before, or it leads to rules by which iptables accepts known connections. */
-  #isOpenedByUs(chain: ChainName, rules: readonly PrintedRule[]): boolean {
-    if (rules.some(({ target }) => isLastJump(`-j ${target}`))) return true;
+  /**
+   * Whether this is a firewall that we open. That is so if it already has our accepting jumps (`isEndOfChainJump`), or
+   * if it was made with iptables. The sign of that is a rule, in this chain or one that it leads to, by which iptables
+   * accepts known connections.
+   */
+  #mayOpenFirewall(chain: ChainName, rules: readonly PrintedRule[]): boolean {
+    if (rules.some(({ target }) => isEndOfChainJump(`-j ${target}`))) return true;
     const reached = [...rules];
     const seen = new Set<string>();
     for (const rule of reached) {

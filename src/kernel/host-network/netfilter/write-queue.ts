@@ -1,21 +1,21 @@
 /** Runs writes one at a time, in the order of the calls. A write that need not wait begins within the call. */
 export class WriteQueue {
   /** Never rejects. Undefined while nothing runs. */
-  #last: Promise<void> | undefined;
-  #error: unknown;
+  #lastWrite: Promise<void> | undefined;
+  #lastError: unknown;
 
   get isBusy(): boolean {
-    return this.#last !== undefined;
+    return this.#lastWrite !== undefined;
   }
 
   run(write: () => Promise<void>): Promise<void> {
-    const result = this.#last?.then(write) ?? write();
+    const result = this.#lastWrite?.then(write) ?? write();
     const end = (error?: unknown): void => {
-      this.#error = error;
-      if (this.#last === last) this.#last = undefined;
+      this.#lastError = error;
+      if (this.#lastWrite === last) this.#lastWrite = undefined;
     };
     const last = result.then(() => end(), end);
-    this.#last = last;
+    this.#lastWrite = last;
     return result;
   }
 
@@ -26,6 +26,6 @@ export class WriteQueue {
    */
   repair(write: () => Promise<void>): void {
     if (!this.isBusy) void this.run(write);
-    if (this.#error !== undefined) throw this.#error;
+    if (this.#lastError !== undefined) throw this.#lastError;
   }
 }

@@ -12,15 +12,15 @@ import { ownTables, type NftablesClient } from '../netfilter/nftables-client.ts'
 import {
   compare,
   expression,
-  families,
+  familyConstants,
   firstRegister,
   loadAddress,
   loadBytes,
-  loadPort,
+  loadDestinationPort,
   mask,
   matchProtocol,
   protocolNumbers,
-  twoBytes,
+  u16InNetworkOrder,
   type Rule,
 } from './expressions.ts';
 import { encodeRemoval, encodeTable } from './table-codec.ts';
@@ -33,8 +33,8 @@ const bfdPorts = [3784, 4784];
  */
 const callsSkippedAfterFailure = 60;
 
-/** The chain's hook. It runs before conntrack, so that conntrack sees the final port. */
-const base = { type: 'filter', hook: 'output', priority: -300 } as const;
+/** The chain runs before conntrack, so that conntrack sees the final port. */
+const chainHook = { type: 'filter', hook: 'output', priority: -300 } as const;
 const NFT_PAYLOAD_TRANSPORT_HEADER = 2;
 const NFT_PAYLOAD_CSUM_INET = 1;
 const udpOffsets = { source: 0, checksum: 6 } as const;
@@ -53,7 +53,7 @@ export class BfdPorts {
     for (const family of ipFamilies) {
       const familyRouters = routers.filter((ip) => ipFamily(ip) === family);
       if (this.#isCurrent(family, familyRouters)) continue;
-      this.#nftables.commit(encodeRouters(family, familyRouters));
+      this.#nftables.commit(encodeTableReplacement(family, familyRouters));
       if (!this.#isCurrent(family, familyRouters)) this.#callsToSkip = callsSkippedAfterFailure;
     }
   }
@@ -61,7 +61,7 @@ export class BfdPorts {
   #isCurrent(family: IpFamily, routers: readonly IpAddress[]): boolean {
     const found = this.#nftables
       .listBaseChains()
-      .find((chain) => chain.table === ownTables.bfd && chain.family === families[family].name);
+      .find((chain) => chain.table === ownTables.bfd && chain.family === familyConstants[family].name);
     if (found === undefined) return routers.length === 0;
     return found.name === nameChain(routers) && found.ruleCount === routers.length * bfdPorts.length;
   }
@@ -72,10 +72,10 @@ function nameChain(routers: readonly IpAddress[]): string {
   return `${nftablesChains.bfd.name}-${createHash('sha256').update(routers.join()).digest('hex').slice(0, 8)}`;
 }
 
-function encodeRouters(family: IpFamily, routers: readonly IpAddress[]) {
+function encodeTableReplacement(family: IpFamily, routers: readonly IpAddress[]) {
   const table = { family, name: ownTables.bfd };
   const rules = routers.flatMap((ip) => bfdPorts.map((port) => encodeRule(ip, port)));
-  const chains = [{ name: nameChain(routers), base, rules }];
+  const chains = [{ name: nameChain(routers), base: chainHook, rules }];
   return [...encodeRemoval(table), ...(routers.length > 0 ? encodeTable(table, { sets: [], chains }) : [])];
 }
 
@@ -85,10 +85,10 @@ function encodeRule(router: IpAddress, port: number): Rule {
     loadAddress(ipFamily(router), 'destination'),
     compare('==', ipToBytes(router)),
     ...matchProtocol(protocolNumbers.UDP),
-    loadPort(),
-    compare('==', twoBytes(port)),
+    loadDestinationPort(),
+    compare('==', u16InNetworkOrder(port)),
     loadBytes('transport', udpOffsets.source, 2),
-    mask(twoBytes(0x3fff), firstRegister, twoBytes(0xc000)),
+    mask(u16InNetworkOrder(0x3fff), firstRegister, u16InNetworkOrder(0xc000)),
     // A payload expression that writes has a source register instead of the first attribute.
     expression(
       'payload',

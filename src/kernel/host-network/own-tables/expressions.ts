@@ -31,7 +31,7 @@ const conntrackKeys = { state: 0, direction: 1, status: 2, mark: 3, port: 12, IP
  * which it prints a set. `length` is that of an address, and `source`, `destination` and `ttl` are offsets in the IP
  * header. `icmp` is the family's protocol number for ICMP.
  */
-export const families = {
+export const familyConstants = {
   IPv4: { name: 'ip', protocol: 2, keyType: 7, length: 4, source: 12, destination: 16, ttl: 8, icmp: 1 },
   IPv6: { name: 'ip6', protocol: 10, keyType: 8, length: 16, source: 8, destination: 24, ttl: 7, icmp: 58 },
 } as const;
@@ -50,10 +50,11 @@ export function expression(name: string, ...values: readonly (Value | undefined)
   return [1, numberedAttributes(name, numberedAttributes(...values))];
 }
 
-export const data = (bytes: Uint8Array): Value => numberedAttributes(bytes);
-export const hostOrder = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer);
-export const twoBytes = (value: number): Uint8Array => Uint8Array.of(value >> 8, value);
-export const registerAfterAddress = (family: IpFamily): number => firstRegister + families[family].length / 4;
+export const dataAttribute = (bytes: Uint8Array): Value => numberedAttributes(bytes);
+export const u32InHostOrder = (value: number): Uint8Array => new Uint8Array(Uint32Array.of(value).buffer);
+export const u16InNetworkOrder = (value: number): Uint8Array => Uint8Array.of(value >> 8, value);
+export const registerAfterAddress = (family: IpFamily): number =>
+  firstRegister + familyConstants[family].length / 4;
 
 export function loadBytes(
   header: keyof typeof headers,
@@ -65,17 +66,18 @@ export function loadBytes(
 }
 
 export function loadAddress(family: IpFamily, which: 'source' | 'destination'): Attribute {
-  return loadBytes('network', families[family][which], families[family].length);
+  return loadBytes('network', familyConstants[family][which], familyConstants[family].length);
 }
 
-export const loadPort = (register = firstRegister): Attribute => loadBytes('transport', 2, 2, register);
+export const loadDestinationPort = (register = firstRegister): Attribute =>
+  loadBytes('transport', 2, 2, register);
 
 export function loadMeta(key: keyof typeof metaKeys, register = firstRegister): Attribute {
   return expression('meta', register, metaKeys[key]);
 }
 
 /** Loads the address or port to which the client has connected. */
-export function loadOriginal(key: IpFamily | 'port', register = firstRegister): Attribute {
+export function loadOriginalDestination(key: IpFamily | 'port', register = firstRegister): Attribute {
   return expression('ct', register, conntrackKeys[key], NFT_CT_DIR_ORIGINAL);
 }
 
@@ -85,14 +87,14 @@ export function mask(
   register = firstRegister,
   flipped: Uint8Array = new Uint8Array(bits.length),
 ): Attribute {
-  return expression('bitwise', register, register, bits.length, data(bits), data(flipped));
+  return expression('bitwise', register, register, bits.length, dataAttribute(bits), dataAttribute(flipped));
 }
 
 export function compare(operator: Operator, bytes: Uint8Array): Attribute {
-  return expression('cmp', firstRegister, operators[operator], data(bytes));
+  return expression('cmp', firstRegister, operators[operator], dataAttribute(bytes));
 }
 
-export const isIn = (set: string): Attribute => expression('lookup', set, firstRegister);
+export const isInSet = (set: string): Attribute => expression('lookup', set, firstRegister);
 export const isNotIn = (set: string): Attribute =>
   expression('lookup', set, firstRegister, undefined, undefined, NFT_LOOKUP_F_INV);
 /** Looks the register up in a verdict map, and applies the verdict that it finds, as `vmap` does in nft. */
@@ -130,8 +132,8 @@ export function matchSource({ address, prefixLength }: Cidr): Rule {
 export function matchConntrack(key: 'state' | 'status', bit: number): Rule {
   return [
     expression('ct', firstRegister, conntrackKeys[key]),
-    mask(hostOrder(bit)),
-    compare('!=', hostOrder(0)),
+    mask(u32InHostOrder(bit)),
+    compare('!=', u32InHostOrder(0)),
   ];
 }
 
@@ -139,7 +141,7 @@ export function matchConntrack(key: 'state' | 'status', bit: number): Rule {
 export function matchRequestsMarked(mark: number): Rule {
   return [
     expression('ct', firstRegister, conntrackKeys.mark),
-    compare('==', hostOrder(mark)),
+    compare('==', u32InHostOrder(mark)),
     expression('ct', firstRegister, conntrackKeys.direction),
     compare('==', NFT_CT_DIR_ORIGINAL),
   ];
@@ -148,7 +150,7 @@ export function matchRequestsMarked(mark: number): Rule {
 export function matchLocalDestination(operator: '==' | '!='): Rule {
   return [
     expression('fib', firstRegister, NFT_FIB_RESULT_ADDRTYPE, NFTA_FIB_F_DADDR),
-    compare(operator, hostOrder(RTN_LOCAL)),
+    compare(operator, u32InHostOrder(RTN_LOCAL)),
   ];
 }
 
@@ -157,11 +159,11 @@ export function matchLocalDestination(operator: '==' | '!='): Rule {
  */
 export const hasDnat = matchConntrack('status', IPS_DST_NAT);
 
-export const matchMark = (mark: number): Rule => [loadMeta('mark'), compare('==', hostOrder(mark))];
-export const storeMark = expression('meta', undefined, metaKeys.mark, firstRegister);
+export const matchMark = (mark: number): Rule => [loadMeta('mark'), compare('==', u32InHostOrder(mark))];
+export const setMarkFromRegister = expression('meta', undefined, metaKeys.mark, firstRegister);
 export const setMark = (mark: number): Rule => [
-  expression('immediate', firstRegister, data(hostOrder(mark))),
-  storeMark,
+  expression('immediate', firstRegister, dataAttribute(u32InHostOrder(mark))),
+  setMarkFromRegister,
 ];
 
 const verdictData = (code: number, chain?: string): Value =>

@@ -3,14 +3,14 @@ import type { NetlinkRequest } from '#netlink';
 import { ownTables, type NftablesClient } from '../netfilter/nftables-client.ts';
 import { emptyPacketRules, listChangedAddresses, rulesOfVip } from '../rules/packet-rules.ts';
 import type { PacketRules } from '../types.ts';
-import { families } from './expressions.ts';
+import { familyConstants } from './expressions.ts';
 import {
   encodeChainRemoval,
   encodeChains,
   encodeElements,
   encodeRemoval,
   encodeTable,
-  encodeTrial,
+  encodeSupportTest,
   type Chain,
   type SetElement,
   type Table,
@@ -36,7 +36,7 @@ export class FamilyTable {
   #written:
     { readonly keys: readonly string[]; readonly rules: PacketRules; readonly edits: number } | undefined;
   /** How many elements of verdict maps lead to each chain. */
-  readonly #uses = new Map<string, number>();
+  readonly #chainUses = new Map<string, number>();
   /**
    * The keys of the parts for which the kernel lacks a module. They are not tried again, because each attempt would run
    * modprobe.
@@ -62,7 +62,7 @@ export class FamilyTable {
    * table is written without those that fail.
    * @returns the parts that are in place
    */
-  keep(wanted: readonly TablePart[], rules: PacketRules): readonly TablePart[] {
+  reconcile(wanted: readonly TablePart[], rules: PacketRules): readonly TablePart[] {
     const parts = wanted.filter(({ key }) => !this.#rejectedKeys.has(key));
     if (parts.length > 0 && (this.#edit(parts, rules) || this.#replace(parts, rules))) {
       this.#written = { keys: keysOf(parts), rules, edits: this.#countEdits() };
@@ -70,10 +70,10 @@ export class FamilyTable {
     }
     this.#written = undefined;
     const rejectedParts = parts.filter(
-      (part) => !this.#nftables.commit(encodeTrial(this.#table.family, part)),
+      (part) => !this.#nftables.commit(encodeSupportTest(this.#table.family, part)),
     );
     for (const { key } of rejectedParts) this.#rejectedKeys.add(key);
-    if (rejectedParts.length > 0) return this.keep(parts, rules);
+    if (rejectedParts.length > 0) return this.reconcile(parts, rules);
     // An outdated table would reject clients that are now admitted.
     if (this.#exists()) this.#nftables.commit(encodeRemoval(this.#table));
     return [];
@@ -87,7 +87,7 @@ export class FamilyTable {
   }
 
   #replace(parts: readonly TablePart[], rules: PacketRules): boolean {
-    this.#uses.clear();
+    this.#chainUses.clear();
     const contents = {
       sets: parts.flatMap(({ sets }) => sets),
       chains: parts.flatMap(({ chains }) => chains),
@@ -115,9 +115,9 @@ export class FamilyTable {
   }
 
   #countUse({ name }: Chain, change: number): number {
-    const uses = (this.#uses.get(name) ?? 0) + change;
-    if (uses === 0) this.#uses.delete(name);
-    else this.#uses.set(name, uses);
+    const uses = (this.#chainUses.get(name) ?? 0) + change;
+    if (uses === 0) this.#chainUses.delete(name);
+    else this.#chainUses.set(name, uses);
     return uses;
   }
 
@@ -125,11 +125,11 @@ export class FamilyTable {
     const { family, name } = this.#table;
     return this.#nftables
       .listBaseChains()
-      .some((chain) => chain.table === name && chain.family === families[family].name);
+      .some((chain) => chain.table === name && chain.family === familyConstants[family].name);
   }
 
   #countEdits(): number {
-    const [family, table] = [families[this.#table.family].name, this.#table.name];
+    const [family, table] = [familyConstants[this.#table.family].name, this.#table.name];
     return this.#nftables.countSetEdits(family, table) + this.#nftables.countRuleEdits(family, table);
   }
 }

@@ -5,27 +5,27 @@
  * (`sharedVips`), and unclaimed ports stay open on `openVips`.
  */
 import { formatCidr, type Cidr, type IpFamily } from '#base';
-import { nameChain } from '../rules/chain-parts.ts';
+import { nameChainByDigest } from '../rules/chain-parts.ts';
 import { ephemeralPorts } from '../rules/rule-tables.ts';
 import {
   accept,
   compare,
   expression,
-  families,
+  familyConstants,
   followMap,
   goto,
-  isIn,
+  isInSet,
   isNotIn,
   isTcp,
   loadAddress,
-  loadPort,
+  loadDestinationPort,
   matchConntrack,
   matchFlags,
   matchProtocol,
   matchSource,
   protocolNumbers,
   tcpFlags,
-  twoBytes,
+  u16InNetworkOrder,
   type Rule,
 } from './expressions.ts';
 import type { Chain } from './table-codec.ts';
@@ -48,7 +48,7 @@ const portUnreachable = { IPv4: 3, IPv6: 4 } as const;
  * The chains run after the usual firewalls, so that a client whom those drop gets no response, and before IPVS at
  * priority 99.
  */
-const base = { type: 'filter', hook: 'input', priority: 90 } as const;
+const inputHook = { type: 'filter', hook: 'input', priority: 90 } as const;
 const acceptNonSyn = [...matchFlags(tcpFlags.SYN | tcpFlags.ACK, '!=', tcpFlags.SYN), accept];
 
 function rejectAll(family: IpFamily): readonly Rule[] {
@@ -62,7 +62,7 @@ function rejectAll(family: IpFamily): readonly Rule[] {
 export function sourceRangesPart(family: IpFamily): TablePart {
   const setPrefix = 'restricted-';
   const admit = (ranges: readonly Cidr[]): Chain => ({
-    name: nameChain('admit', ranges.map(formatCidr).join()),
+    name: nameChainByDigest('admit', ranges.map(formatCidr).join()),
     rules: [...ranges.map((range) => [...matchSource(range), accept]), [goto('refuse')]],
   });
   return {
@@ -71,7 +71,7 @@ export function sourceRangesPart(family: IpFamily): TablePart {
     chains: [
       {
         name: nftablesChains.sourceRanges.name,
-        base,
+        base: inputHook,
         rules: [acceptNonSyn, ...lookUpPorts(setPrefix, family, { lookUp: followMap })],
       },
       { name: 'refuse', rules: rejectAll(family) },
@@ -90,24 +90,24 @@ export function sourceRangesPart(family: IpFamily): TablePart {
 export function otherPortsPart(family: IpFamily, hasFtp: boolean): TablePart {
   const [setPrefix, closedSet, udpSet] = ['claimed-', 'closed-vips', 'udp-vips'];
   const destination = loadAddress(family, 'destination');
-  const isClientPort = [
+  const isEphemeralUdpPort = [
     ...matchProtocol(protocolNumbers.UDP),
-    loadPort(),
-    compare('>=', twoBytes(ephemeralPorts.port)),
-    compare('<=', twoBytes(ephemeralPorts.endPort)),
+    loadDestinationPort(),
+    compare('>=', u16InNetworkOrder(ephemeralPorts.port)),
+    compare('<=', u16InNetworkOrder(ephemeralPorts.endPort)),
   ];
   const admitted = [
     [destination, isNotIn(closedSet)],
     ...lookUpPorts(setPrefix, family),
-    matchProtocol(families[family].icmp),
-    [destination, isIn(udpSet), ...isClientPort],
+    matchProtocol(familyConstants[family].icmp),
+    [destination, isInSet(udpSet), ...isEphemeralUdpPort],
     ...(hasFtp ? [matchConntrack('state', RELATED)] : []),
   ];
   const rules = [acceptNonSyn, ...admitted.map((match) => [...match, accept]), ...rejectAll(family)];
   return {
     key: `other ports ${hasFtp}`,
     sets: [addressSet(closedSet), addressSet(udpSet), ...portSets(setPrefix)],
-    chains: [{ name: nftablesChains.otherPorts.name, base, rules }],
+    chains: [{ name: nftablesChains.otherPorts.name, base: inputHook, rules }],
     listElements: ({ vips, claims, sharedVips, openVips }) =>
       sharedVips.length + openVips.length > 0
         ? []

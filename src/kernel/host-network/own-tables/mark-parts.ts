@@ -1,7 +1,7 @@
 /**
  * Keeps our packet marks right on a host with a pod network such as Calico, which always moves its iptables rules ahead
  * of ours. Each *part* is a group of sets and chains in our own nftables table. They run after the pod network's
- * chains, so every network policy still applies. `policyBits` are the bits of a mark that network policies set.
+ * chains, so every network policy still applies. `networkPolicyBits` are the bits of a mark that network policies set.
  */
 import type { IpFamily } from '#base';
 import {
@@ -10,7 +10,7 @@ import {
   legacyMarkBase,
   ownClientMark,
   vrrpRelayMarks,
-  policyBits,
+  networkPolicyBits,
   serviceMarkBase,
   serviceMarkMask,
 } from '../marks.ts';
@@ -20,7 +20,7 @@ import {
   accept,
   compare,
   hasDnat,
-  hostOrder,
+  u32InHostOrder,
   isTcp,
   loadMeta,
   mask,
@@ -30,7 +30,7 @@ import {
   matchMark,
   matchRequestsMarked,
   setMark,
-  storeMark,
+  setMarkFromRegister,
   type Rule,
 } from './expressions.ts';
 import { lookUpPorts, portElements, portSets, type TablePart } from './table-part.ts';
@@ -45,7 +45,7 @@ const afterFilter = { type: 'filter', hook: 'input', priority: 91 } as const;
 const afterNat = { type: 'filter', hook: 'postrouting', priority: 110 } as const;
 
 function matchMarks(value: number, bits: number): Rule {
-  return [loadMeta('mark'), mask(hostOrder(bits)), compare('==', hostOrder(value))];
+  return [loadMeta('mark'), mask(u32InHostOrder(bits)), compare('==', u32InHostOrder(value))];
 }
 
 /**
@@ -65,10 +65,10 @@ export const clearMarksPart: TablePart = {
         [...matchInterface('oifname', '==', 'lo'), accept],
         // The marks of services, of services for networks, of services from version 0.1.0, and of clients on this host.
         ...[
-          matchMarks(serviceMarkBase, serviceMarkMask & ~policyBits),
-          matchMarks(interceptMarks.first, interceptMarks.mask & ~policyBits),
+          matchMarks(serviceMarkBase, serviceMarkMask & ~networkPolicyBits),
+          matchMarks(interceptMarks.first, interceptMarks.mask & ~networkPolicyBits),
           matchMarks(legacyMarkBase, 0xffff0000),
-          matchMarks(ownClientMark, ~policyBits),
+          matchMarks(ownClientMark, ~networkPolicyBits),
         ].map((match) => [...match, ...setMark(0)]),
       ],
     },
@@ -111,7 +111,7 @@ export function formerMasterPart(family: IpFamily, devices: readonly string[]): 
  * networks. With its action `Serve`, IPVS gets all connections, with `Route` none, and otherwise only its open TCP
  * connections.
  */
-export function interceptedPart(interceptions: readonly Interception[]): TablePart {
+export function interceptionMarksPart(interceptions: readonly Interception[]): TablePart {
   const active = interceptions.filter(({ action }) => action !== 'Route');
   const rules = active.map(({ mark, action }) => [
     ...(action === 'Serve' ? [] : isTcp),
@@ -132,11 +132,15 @@ export function interceptedPart(interceptions: readonly Interception[]): TablePa
  * Clears the bits that a network policy adds to a service mark when it admits a packet of a local pod. IPVS would
  * otherwise find no service.
  */
-export function exactMarksPart(family: IpFamily): TablePart {
+export function clearPolicyBitsPart(family: IpFamily): TablePart {
   const setPrefix = 'marked-';
-  const isIntercepted = matchMarks(interceptMarks.first, interceptMarks.mask & ~policyBits);
-  const hasPolicyBits = [loadMeta('mark'), mask(hostOrder(policyBits)), compare('!=', hostOrder(0))];
-  const clear = [loadMeta('mark'), mask(hostOrder(~policyBits)), storeMark];
+  const isIntercepted = matchMarks(interceptMarks.first, interceptMarks.mask & ~networkPolicyBits);
+  const hasPolicyBits = [
+    loadMeta('mark'),
+    mask(u32InHostOrder(networkPolicyBits)),
+    compare('!=', u32InHostOrder(0)),
+  ];
+  const clear = [loadMeta('mark'), mask(u32InHostOrder(~networkPolicyBits)), setMarkFromRegister];
   const rules = [...lookUpPorts(setPrefix, family), isIntercepted].map((match) => [
     ...hasPolicyBits,
     ...match,

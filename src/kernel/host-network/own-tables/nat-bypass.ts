@@ -1,10 +1,11 @@
 /**
  * Keeps NAT in the nftables tables of other programs, such as Podman, Docker or portmap, away from VIPs. An iptables
- * rule cannot: after its ACCEPT the other tables still follow, and NAT services need conntrack. These chains exist only
- * beside such a table, because they would otherwise enable conntrack.
+ * rule cannot do that: after its ACCEPT the other tables still follow, and NOTRACK would break NAT services, which need
+ * conntrack. Our chains exist only while another program has such a table, because they would enable conntrack on a
+ * host that does not use it.
  *
- * The nat chains translate an address to itself, which changes no packet. But the kernel makes one decision for each
- * connection, and skips all later nat chains of every table (nf_nat_inet_fn).
+ * The nat chains translate an address to itself, which changes no packet. But the kernel makes one NAT decision for
+ * each connection, and then skips all later nat chains of every table (nf_nat_inet_fn).
  */
 import type { IpFamily } from '#base';
 import { serviceMarkBase, serviceMarkMask } from '../marks.ts';
@@ -13,15 +14,15 @@ import {
   accept,
   compare,
   expression,
-  families,
+  familyConstants,
   firstRegister,
   hasDnat,
-  hostOrder,
-  isIn,
+  u32InHostOrder,
+  isInSet,
   isNotIn,
   loadAddress,
   loadMeta,
-  loadOriginal,
+  loadOriginalDestination,
   mask,
   matchInterface,
   matchLocalDestination,
@@ -64,15 +65,15 @@ const isLocalDestination = matchLocalDestination('==');
 /** Matches health checks through a VIP. Their sockets set the firewall mark of the service. */
 const isProbe = [
   loadMeta('mark'),
-  mask(hostOrder(serviceMarkMask)),
-  compare('==', hostOrder(serviceMarkBase)),
+  mask(u32InHostOrder(serviceMarkMask)),
+  compare('==', u32InHostOrder(serviceMarkBase)),
 ];
 
 /** Translates an address to itself, so that no later nat chain changes it. */
 export function translateToItself(family: IpFamily, direction: keyof typeof natTypes): Rule {
   return [
     loadAddress(family, direction),
-    expression('nat', natTypes[direction], families[family].protocol, firstRegister),
+    expression('nat', natTypes[direction], familyConstants[family].protocol, firstRegister),
   ];
 }
 
@@ -109,20 +110,20 @@ export function natBypassPart(bypass: NatBypassOptions): TablePart {
  * then decides on those by address and port. They occur on a port with several forwarding methods, and after a
  * failover.
  */
-function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions): readonly Chain[] {
-  const targets = [
-    [loadAddress(family, 'destination'), isIn('vips')],
+function listChains({ family, hasPorts, uplinks, ...features }: NatBypassOptions): readonly Chain[] {
+  const vipMatches = [
+    [loadAddress(family, 'destination'), isInSet('vips')],
     ...(hasPorts ? lookUpPorts('', family) : []),
   ];
-  const toVips = (...rest: Rule): readonly Rule[] => targets.map((target) => [...target, ...rest]);
+  const rulesForVips = (...rest: Rule): readonly Rule[] => vipMatches.map((target) => [...target, ...rest]);
   const chains: Chain[] = [];
-  if (wanted.keepsDestination) {
+  if (features.keepsDestination) {
     // Packets that arrive on `lvs-in` are for this node's own pods, and kube-proxy must translate them.
     const arrivals = uplinks?.map((name) => matchInterface('iifname', '==', name)) ?? [
       matchInterface('iifname', '!=', nodePathDevices.in),
     ];
     const rules = arrivals.flatMap((arrival) =>
-      toVips(...arrival, ...isLocalDestination, ...translateToItself(family, 'destination')),
+      rulesForVips(...arrival, ...isLocalDestination, ...translateToItself(family, 'destination')),
     );
     chains.push(
       makeEarliestChain(nftablesChains.clients.name, 'nat', 'prerouting', rules),
@@ -131,21 +132,21 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions):
       ]),
     );
   }
-  if (wanted.keepsSource) {
-    const rules = toVips(
+  if (features.keepsSource) {
+    const rules = rulesForVips(
       ...matchInterface('oifname', '!=', 'lo'),
       ...isLocalDestination,
       ...translateToItself(family, 'source'),
     );
     chains.push(makeEarliestChain(nftablesChains.direct.name, 'nat', 'postrouting', rules));
   }
-  if (wanted.hidesInvalid) {
+  if (features.hidesInvalid) {
     const untrack = expression('notrack');
-    const fromVips = [loadAddress(family, 'source'), isIn('vips'), untrack];
+    const fromVips = [loadAddress(family, 'source'), isInSet('vips'), untrack];
     chains.push(
-      makeEarliestChain(nftablesChains.invalidInput.name, 'filter', 'input', toVips(untrack)),
+      makeEarliestChain(nftablesChains.invalidInput.name, 'filter', 'input', rulesForVips(untrack)),
       makeEarliestChain(nftablesChains.invalidForward.name, 'filter', 'forward', [
-        ...toVips(untrack),
+        ...rulesForVips(untrack),
         fromVips,
       ]),
     );
@@ -160,8 +161,8 @@ function listChains({ family, hasPorts, uplinks, ...wanted }: NatBypassOptions):
 export function clientAddressesPart(family: IpFamily): TablePart {
   const set = 'nat-vips';
   const isSentToNatServer = [
-    loadOriginal(family),
-    isIn(set),
+    loadOriginalDestination(family),
+    isInSet(set),
     loadAddress(family, 'destination'),
     isNotIn(set),
   ];

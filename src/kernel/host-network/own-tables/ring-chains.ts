@@ -1,11 +1,12 @@
 /**
- * The state machine by which a director records its TCP connections to routed VIPs, and relays all others to the next
- * director of the *ring* (ring-transitions.ts), as chains and sets of nftables.
+ * The chains and sets of nftables for the relay of routed VIPs. The directors form a *ring*: each records its own TCP
+ * connections, and relays the packets of all others to the next director. The state machine for that is in
+ * ring-transitions.ts.
  */
 import { ipToBytes, type IpAddress, type IpFamily } from '#base';
 import { ringMarks } from '../marks.ts';
 import {
-  listTransitions,
+  listRingTransitions,
   ringSets,
   ringStages,
   type RingRuleTerms,
@@ -23,7 +24,7 @@ const NFT_DYNSET_OP_DELETE = 2;
 /**
  * The chain's hook. It runs directly after the table `raw` of iptables, which marks the packets, and before conntrack.
  */
-const base = { type: 'filter', hook: 'prerouting', priority: -299 } as const;
+const baseChainHook = { type: 'filter', hook: 'prerouting', priority: -299 } as const;
 /** The seed of the connection hash: "LVRL" in ASCII. */
 const seed = 0x4c56524c;
 const modulus = 0xffffffff;
@@ -44,18 +45,18 @@ const capacities: Readonly<Record<RingSet, number>> = {
 };
 
 /** Set names have a prefix, because `new` is a keyword of nft. */
-export const nameSet = (set: RingSet): string => `tcp-${set}`;
+export const ringSetName = (set: RingSet): string => `tcp-${set}`;
 
 export function describeRingTable(ring: Ring, family: IpFamily): TableContents {
   // `ring.record` is the kind of sets in which this director records connections. With `Both`, ipsets still decide
   // about each packet, and these nftables sets are only being filled.
-  const transitions = listTransitions(ring, makeNftablesTerms(family), ring.record === 'Both');
+  const transitions = listRingTransitions(ring, makeNftablesTerms(family), ring.record === 'Both');
   return {
-    sets: ringSets.map((set) => ({ name: nameSet(set), keyParts: ['mark'], capacity: capacities[set] })),
+    sets: ringSets.map((set) => ({ name: ringSetName(set), keyParts: ['mark'], capacity: capacities[set] })),
     chains: [
       {
         name: nftablesChains.ringMarked.name,
-        base,
+        base: baseChainHook,
         rules: [[...nft.matchMark(ringMarks.unclassified), nft.goto('classify')]],
       },
       { name: 'hash-connection', rules: hashConnection(family) },
@@ -72,7 +73,7 @@ function makeNftablesTerms(family: IpFamily): RingRuleTerms<nft.Rule> {
   ];
   const change = (set: RingSet, operation: number, timeoutMs?: bigint): nft.Rule => [
     ...key,
-    nft.expression('dynset', nameSet(set), undefined, operation, nft.firstRegister, undefined, timeoutMs),
+    nft.expression('dynset', ringSetName(set), undefined, operation, nft.firstRegister, undefined, timeoutMs),
   ];
   return {
     isTcp: nft.isTcp,
@@ -81,10 +82,10 @@ function makeNftablesTerms(family: IpFamily): RingRuleTerms<nft.Rule> {
     isFin: nft.matchFlags(FIN | RST, '==', FIN),
     isFinOrReset: nft.matchFlags(FIN | RST, '!=', 0),
     isUnmarked: nft.matchMark(0),
-    isIn: (set) => [...key, nft.isIn(nameSet(set))],
-    isNotIn: (set) => [...key, nft.isNotIn(nameSet(set))],
+    isIn: (set) => [...key, nft.isInSet(ringSetName(set))],
+    isNotIn: (set) => [...key, nft.isNotIn(ringSetName(set))],
     hasTtlBelow: (ttl) => [
-      nft.loadBytes('network', nft.families[family].ttl, 1),
+      nft.loadBytes('network', nft.familyConstants[family].ttl, 1),
       nft.compare('<', Uint8Array.of(ttl)),
     ],
     hash: [nft.jump('hash-connection')],
@@ -105,14 +106,14 @@ function makeNftablesTerms(family: IpFamily): RingRuleTerms<nft.Rule> {
  * that looks up quoted bytes in such a set.
  */
 function hashConnection(family: IpFamily): readonly nft.Rule[] {
-  const { length, destination } = nft.families[family];
+  const { length, destination } = nft.familyConstants[family];
   const hash = (loadClient: nft.Attribute, ...portOffsets: readonly number[]): nft.Rule => [
     loadClient,
     ...portOffsets.map((offset, index) =>
       nft.loadBytes('transport', offset, 2, nft.registerAfterAddress(family) + index),
     ),
     nft.expression('hash', nft.firstRegister, nft.firstRegister, length + 8, modulus, seed),
-    nft.storeMark,
+    nft.setMarkFromRegister,
   ];
   const quotedClient = icmpHeaderBytes + destination;
   const quotedPorts = quotedClient + length;
@@ -138,10 +139,10 @@ export interface RingEntry {
 export function ringElement({ client, clientPort, vip, port, state, expiresSeconds }: RingEntry): SetElement {
   const bytes = Uint8Array.of(
     ...ipToBytes(client),
-    ...nft.twoBytes(clientPort),
+    ...nft.u16InNetworkOrder(clientPort),
     0,
     0,
-    ...nft.twoBytes(port),
+    ...nft.u16InNetworkOrder(port),
     0,
     0,
   );
@@ -149,8 +150,8 @@ export function ringElement({ client, clientPort, vip, port, state, expiresSecon
   const mark = Number((BigInt(jhash(new Uint32Array(bytes.buffer), seed)) * BigInt(modulus)) >> 32n);
   // A timeout of 0 would mean none.
   return {
-    set: nameSet(state),
-    key: Uint8Array.of(...ipToBytes(vip), ...nft.hostOrder(mark)),
-    seconds: expiresSeconds + 1,
+    set: ringSetName(state),
+    key: Uint8Array.of(...ipToBytes(vip), ...nft.u32InHostOrder(mark)),
+    timeoutSeconds: expiresSeconds + 1,
   };
 }

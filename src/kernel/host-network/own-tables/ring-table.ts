@@ -11,13 +11,13 @@ import { NFGENMSG_LENGTH } from '../netfilter/nftables-events.ts';
 import { makeJoiningRing } from '../rules/ring-rules.ts';
 import type { RingState } from '../rules/ring-transitions.ts';
 import type { Ring } from '../types.ts';
-import { expression, families } from './expressions.ts';
-import { describeRingTable, nameSet, ringElement, type RingEntry } from './ring-chains.ts';
+import { expression, familyConstants } from './expressions.ts';
+import { describeRingTable, ringSetName, ringElement, type RingEntry } from './ring-chains.ts';
 import {
   encodeElements,
   encodeRemoval,
   encodeTable,
-  encodeTrial,
+  encodeSupportTest,
   nftTableRequest,
   NFTA_SET_ELEM_LIST,
   type Table,
@@ -29,13 +29,17 @@ const NFTA_SET_ELEM_LIST_ELEMENTS = 3;
 /** Counting stops here, because the kernel does not report the size of a set, and lists it in quadratic time. */
 const maxCount = 5000;
 
-const tableOf = (family: IpFamily): Table => ({ family, name: ownTables.ring });
+const ringTableOf = (family: IpFamily): Table => ({ family, name: ownTables.ring });
 
 export class RingTable {
   readonly #nftables: NftablesClient;
+  /**
+   * What was last written for each family. Another count of rule edits, or another handle, reveals a change by another
+   * program.
+   */
   readonly #written = new Map<
     IpFamily,
-    { readonly ring: Ring; readonly edits: number; readonly handle: bigint | undefined }
+    { readonly ring: Ring; readonly ruleEditCount: number; readonly handle: bigint | undefined }
   >();
   #isAvailable: boolean | undefined;
 
@@ -50,7 +54,7 @@ export class RingTable {
     const contents = describeRingTable(makeJoiningRing([], { tcp: 1, tcpFin: 1 }, 'Nftables'), 'IPv4');
     const untrack = { name: 'untrack', rules: [[expression('notrack')]] };
     return (this.#isAvailable = this.#nftables.commit(
-      encodeTrial('IPv4', { ...contents, chains: [...contents.chains, untrack] }),
+      encodeSupportTest('IPv4', { ...contents, chains: [...contents.chains, untrack] }),
     ));
   }
 
@@ -62,9 +66,10 @@ export class RingTable {
   keep(ring: Ring, family: IpFamily): boolean {
     const [last, handle] = [this.#written.get(family), this.#readHandle(family)];
     const isSameTable = handle !== undefined && handle === (last?.handle ?? handle);
-    const countEdits = (): number => this.#nftables.countRuleEdits(families[family].name, ownTables.ring);
-    if (isSameTable && last?.edits === countEdits() && isEqualJson(last.ring, ring)) return false;
-    const table = tableOf(family);
+    const countEdits = (): number =>
+      this.#nftables.countRuleEdits(familyConstants[family].name, ownTables.ring);
+    if (isSameTable && last?.ruleEditCount === countEdits() && isEqualJson(last.ring, ring)) return false;
+    const table = ringTableOf(family);
     const requests = encodeTable(table, describeRingTable(ring, family));
     const isUpdatedInPlace = isSameTable && this.#nftables.commit(requests);
     if (!isUpdatedInPlace && !this.#nftables.commit([...encodeRemoval(table), ...requests]))
@@ -72,7 +77,7 @@ export class RingTable {
         'LVS_NETFILTER_UNAVAILABLE',
         `The kernel has rejected the nftables table ${table.name} for ${family}.`,
       );
-    this.#written.set(family, { ring, edits: countEdits(), handle: this.#readHandle(family) });
+    this.#written.set(family, { ring, ruleEditCount: countEdits(), handle: this.#readHandle(family) });
     return !isUpdatedInPlace;
   }
 
@@ -82,7 +87,9 @@ export class RingTable {
    */
   add(entries: readonly RingEntry[]): boolean {
     return [...Map.groupBy(entries, ({ vip }) => ipFamily(vip))].every(([family, familyEntries]) =>
-      this.#nftables.commit(encodeElements(tableOf(family), 'NEWSETELEM', familyEntries.map(ringElement))),
+      this.#nftables.commit(
+        encodeElements(ringTableOf(family), 'NEWSETELEM', familyEntries.map(ringElement)),
+      ),
     );
   }
 
@@ -97,7 +104,7 @@ export class RingTable {
     let count = 0;
     try {
       const counts = connection.dump(
-        nftTableRequest(tableOf(family), 'GETSETELEM', { [NFTA_SET_ELEM_LIST.SET]: nameSet(state) }),
+        nftTableRequest(ringTableOf(family), 'GETSETELEM', { [NFTA_SET_ELEM_LIST.SET]: ringSetName(state) }),
         (message) => {
           const messageCount = countElements(message);
           // Throwing is the only way to end the dump early, because it leads to closing the socket.
@@ -117,12 +124,12 @@ export class RingTable {
   remove(): void {
     this.#written.clear();
     for (const family of ipFamilies)
-      if (this.#readHandle(family) !== undefined) this.#nftables.commit(encodeRemoval(tableOf(family)));
+      if (this.#readHandle(family) !== undefined) this.#nftables.commit(encodeRemoval(ringTableOf(family)));
   }
 
   /** A table that was deleted and loaded again from a file has another handle. */
   #readHandle(family: IpFamily): bigint | undefined {
-    return this.#nftables.dump(nftTableRequest(tableOf(family), 'GETTABLE'), decodeHandle)?.[0];
+    return this.#nftables.dump(nftTableRequest(ringTableOf(family), 'GETTABLE'), decodeHandle)?.[0];
   }
 }
 

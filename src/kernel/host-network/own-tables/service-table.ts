@@ -12,10 +12,15 @@ import type { AddressTrait } from '../rules/address-rules.ts';
 import { emptyPacketRules, hasTrait, indexRules } from '../rules/packet-rules.ts';
 import { inputDevices } from '../rules/vrrp-relay-rules.ts';
 import type { NatChainName, PacketRules, VrrpRelayPath } from '../types.ts';
-import { families } from './expressions.ts';
+import { familyConstants } from './expressions.ts';
 import { FamilyTable, type Nftables } from './family-table.ts';
 import { otherPortsPart, sourceRangesPart } from './guard-parts.ts';
-import { exactMarksPart, interceptedPart, formerMasterPart, clearMarksPart } from './mark-parts.ts';
+import {
+  clearPolicyBitsPart,
+  interceptionMarksPart,
+  formerMasterPart,
+  clearMarksPart,
+} from './mark-parts.ts';
 import { natBypassPart, bypassPriority, clientAddressesPart } from './nat-bypass.ts';
 import { sourceNatPart, type NatShortcuts } from './source-nat-part.ts';
 import type { TablePart } from './table-part.ts';
@@ -43,7 +48,7 @@ export interface ServiceTableContext {
   readonly vrrpRelay?: VrrpRelayPath | undefined;
 }
 
-export class ServiceTable {
+export class NftablesServiceTable {
   /** The chains that were wanted at the last call, and that the kernel has rejected. */
   rejectedChains: readonly string[] = [];
   readonly #nftables: Nftables;
@@ -82,7 +87,7 @@ export class ServiceTable {
     const translatingTables = listTables(
       ipFamilies.flatMap((family) => {
         const familyChains = foreign.filter((chain) =>
-          [families[family].name, 'inet'].includes(chain.family),
+          [familyConstants[family].name, 'inet'].includes(chain.family),
         );
         const bypass = chooseBypass(rules, family, familyChains, context);
         const parts = [
@@ -90,7 +95,7 @@ export class ServiceTable {
           ...chooseParts(rules, family, familyChains, context),
           ...chooseMarkParts(rules, family, context),
         ];
-        const inPlace = this.#tables[family].keep(parts, rules);
+        const inPlace = this.#tables[family].reconcile(parts, rules);
         for (const part of parts)
           if (!inPlace.includes(part)) rejected.push(...part.chains.map(({ name }) => name));
         if (bypass === undefined) return [];
@@ -174,11 +179,11 @@ function chooseMarkParts(
   // or if this host is also a real server (`servedHere`).
   const setsMarks = (['marked', 'probed', 'servedHere'] as const).some((trait) => hasTrait(rules, trait));
   const parts = setsMarks || interceptions.length > 0 ? [clearMarksPart] : [];
-  if (hasTrait(rules, 'marked', family) || intercepted.length > 0) parts.push(exactMarksPart(family));
+  if (hasTrait(rules, 'marked', family) || intercepted.length > 0) parts.push(clearPolicyBitsPart(family));
   if (!acceptsInMangle) return parts;
   if (vrrpRelay !== undefined && hasTrait(rules, 'relayed', family))
     parts.push(formerMasterPart(family, inputDevices(vrrpRelay)));
-  if (intercepted.length > 0) parts.push(interceptedPart(intercepted));
+  if (intercepted.length > 0) parts.push(interceptionMarksPart(intercepted));
   return parts;
 }
 
@@ -202,12 +207,12 @@ function chooseBypass(
   if (!hasTrait(rules, 'evading', family) || !Object.values(wanted).includes(true)) return undefined;
   // If iptables has DNAT rules, as with kube-proxy, only packets from the uplinks bypass them. Those of local pods are
   // left to kube-proxy.
-  const hasProxy = host.acceptIn?.includes(`${family} PREROUTING`) === true;
+  const hasIptablesDnat = host.acceptIn?.includes(`${family} PREROUTING`) === true;
   return natBypassPart({
     ...wanted,
     family,
     // `openVips` leave their unclaimed ports to the host, and so are matched by port.
     hasPorts: hasTrait(rules, 'openVips', family),
-    uplinks: hasProxy ? (host.uplinks ?? []) : undefined,
+    uplinks: hasIptablesDnat ? (host.uplinks ?? []) : undefined,
   });
 }

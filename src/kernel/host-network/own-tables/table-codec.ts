@@ -6,8 +6,8 @@ import { splitIntoChunks, type IpFamily } from '#base';
 import type { MessageWriter, NetlinkRequest } from '#netlink';
 import { nftablesRequest } from '../netfilter/nftables-client.ts';
 import {
-  data,
-  families,
+  dataAttribute,
+  familyConstants,
   gotoData,
   numberedAttributes,
   type Attribute,
@@ -69,6 +69,7 @@ export interface Table {
 
 export interface Chain {
   readonly name: string;
+  /** Set for a base chain, which netfilter calls at a hook. Other chains are reached only by a jump or goto. */
   readonly base?: {
     readonly type: 'nat' | 'filter';
     readonly hook: keyof typeof hooks;
@@ -83,7 +84,7 @@ export interface SetDefinition {
   readonly keyParts: readonly (keyof typeof keyTypes)[];
   /** Whether each element leads to a chain. */
   readonly isMap?: boolean;
-  /** The most elements. It is set if the rules themselves add elements, which then expire. */
+  /** The maximum number of elements. It is set if the rules themselves add elements, which then expire. */
   readonly capacity?: number;
 }
 
@@ -93,7 +94,7 @@ export interface SetElement {
   /** In a map, the chain to which the element leads. */
   readonly target?: Chain | undefined;
   /** The time after which the element expires. */
-  readonly seconds?: number;
+  readonly timeoutSeconds?: number;
 }
 
 export interface TableContents {
@@ -117,7 +118,7 @@ export function encodeTable(table: Table, { sets, chains }: TableContents): read
 }
 
 /** A transaction that leaves nothing behind, and succeeds if the kernel has all that the contents need. */
-export function encodeTrial(family: IpFamily, contents: TableContents): readonly NetlinkRequest[] {
+export function encodeSupportTest(family: IpFamily, contents: TableContents): readonly NetlinkRequest[] {
   const table = { family, name: 'lvs-operator-trial' };
   return [...encodeTable(table, contents), nftTableRequest(table, 'DELTABLE')];
 }
@@ -127,7 +128,7 @@ function encodeSet(
   { name, keyParts, isMap, capacity }: SetDefinition,
   id: number,
 ): NetlinkRequest {
-  const { keyType, length } = families[table.family];
+  const { keyType, length } = familyConstants[table.family];
   return nftTableRequest(table, 'NEWSET', {
     [NFTA_SET.NAME]: name,
     [NFTA_SET.KEY_TYPE]: keyParts.reduce<number>((type, part) => (type << 6) | keyTypes[part], keyType),
@@ -173,11 +174,11 @@ export function encodeElements(
   message: 'NEWSETELEM' | 'DELSETELEM',
   elements: readonly SetElement[],
 ): readonly NetlinkRequest[] {
-  const encode = ({ key, target, seconds }: SetElement): Attribute => {
-    const attributes: Attribute[] = [[NFTA_SET_ELEM.KEY, data(key)]];
+  const encode = ({ key, target, timeoutSeconds }: SetElement): Attribute => {
+    const attributes: Attribute[] = [[NFTA_SET_ELEM.KEY, dataAttribute(key)]];
     if (target !== undefined && message === 'NEWSETELEM')
       attributes.push([NFTA_SET_ELEM.DATA, gotoData(target.name)]);
-    if (seconds !== undefined) attributes.push([NFTA_SET_ELEM.TIMEOUT, BigInt(1000 * seconds)]);
+    if (timeoutSeconds !== undefined) attributes.push([NFTA_SET_ELEM.TIMEOUT, BigInt(1000 * timeoutSeconds)]);
     return [NFTA_LIST_ELEM, attributes];
   };
   return [...Map.groupBy(elements, ({ set }) => set)].flatMap(([set, setElements]) =>
@@ -201,7 +202,7 @@ export function nftTableRequest(
     // For other messages, these bits mean something else.
     flags: name.startsWith('NEW') ? NLM_F_CREATE | NLM_F_APPEND : 0,
     encode: (writer) => {
-      writer.raw(Uint8Array.of(families[table.family].protocol, 0, 0, 0));
+      writer.raw(Uint8Array.of(familyConstants[table.family].protocol, 0, 0, 0));
       const attributes = Object.entries({ 1: table.name, ...rest });
       writeAttributes(
         writer,

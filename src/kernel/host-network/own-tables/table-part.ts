@@ -2,21 +2,21 @@ import { ipToBytes, type IpAddress, type IpFamily } from '#base';
 import type { AddressRules } from '../rules/address-rules.ts';
 import type { PortSpan } from '../types.ts';
 import {
-  isIn,
+  isInSet,
   loadAddress,
   loadMeta,
-  loadOriginal,
-  loadPort,
+  loadOriginalDestination,
+  loadDestinationPort,
   mask,
   protocolNumbers,
   registerAfterAddress,
-  twoBytes,
+  u16InNetworkOrder,
   type Rule,
 } from './expressions.ts';
 import type { Chain, SetDefinition, SetElement, TableContents } from './table-codec.ts';
 
 /**
- * The sets and chains of one feature in our nftables table (`ServiceTable`). The chains do not depend on the services,
+ * The sets and chains of one feature in our nftables table (`NftablesServiceTable`). The chains do not depend on the services,
  * which are only elements of the sets.
  */
 export interface TablePart extends TableContents {
@@ -70,15 +70,23 @@ export function portElements(
 export function lookUpPorts(
   setPrefix: string,
   family: IpFamily,
-  { isOriginal = false, lookUp = isIn } = {},
+  { isOriginal = false, lookUp = isInSet } = {},
 ): readonly Rule[] {
   const protocolRegister = registerAfterAddress(family);
   const portRegister = protocolRegister + 1;
   const key = isOriginal
-    ? [loadOriginal(family), loadMeta('l4proto', protocolRegister), loadOriginal('port', portRegister)]
-    : [loadAddress(family, 'destination'), loadMeta('l4proto', protocolRegister), loadPort(portRegister)];
+    ? [
+        loadOriginalDestination(family),
+        loadMeta('l4proto', protocolRegister),
+        loadOriginalDestination('port', portRegister),
+      ]
+    : [
+        loadAddress(family, 'destination'),
+        loadMeta('l4proto', protocolRegister),
+        loadDestinationPort(portRegister),
+      ];
   return [
     [...key, lookUp(`${setPrefix}ports`)],
-    [...key, mask(twoBytes(-blockSize), portRegister), lookUp(`${setPrefix}blocks`)],
+    [...key, mask(u16InNetworkOrder(-blockSize), portRegister), lookUp(`${setPrefix}blocks`)],
   ];
 }

@@ -12,7 +12,10 @@ export class AddressCache {
   /** Undefined while a dump is needed. */
   #byLink: Map<number, Map<string, IndexedAddress>> | undefined;
 
-  /** The primary addresses of a link are in the kernel's order. */
+  /**
+   * Returns the cached addresses, or calls `dump` to read them. The primary addresses of a link are in the kernel's
+   * order.
+   */
   list(dump: () => readonly IndexedAddress[]): readonly IndexedAddress[] {
     if (this.#byLink !== undefined)
       return [...this.#byLink.values()].flatMap((linkAddresses) => [...linkAddresses.values()]);
@@ -32,7 +35,7 @@ export class AddressCache {
    * Applies an event to the cache. Only a /32 address of global scope is applied in place, because the kernel appends
    * it. Any other may reorder or promote the link's other addresses, and needs a dump.
    */
-  note(event: MessageReader): void {
+  applyEvent(event: MessageReader): void {
     const isAddressEvent = event.type === RTM_NEWADDR || event.type === RTM_DELADDR;
     if (this.#byLink === undefined || !isAddressEvent || event.u8(0) !== AF_INET) return;
     const address = decodeAddressEvent(event);

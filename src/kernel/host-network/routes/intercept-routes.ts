@@ -33,22 +33,28 @@ const policyRules = [
 export class InterceptRoutes {
   readonly #libc: Libc;
   /** Repeats the set-up after another program has deleted our routes or policy rules. */
-  readonly #guard: Pick<RoutingGuard, 'keep'>;
+  readonly #guard: Pick<RoutingGuard, 'registerSetUp'>;
   readonly #families = new Set<IpFamily>();
 
-  constructor(libc: Libc, guard: Pick<RoutingGuard, 'keep'>) {
+  constructor(libc: Libc, guard: Pick<RoutingGuard, 'registerSetUp'>) {
     this.#guard = guard;
     this.#libc = libc;
   }
 
-  /** Creates what these rules need and the kernel lacks. @returns the kernel's error, if any */
+  /**
+   * Creates the missing routes and policies for each IP family in which the packet rules intercept traffic.
+   * @returns the kernel's error, if any
+   */
   add(rules: PacketRules | undefined): LvsError | undefined {
     return attempt((): undefined => {
       for (const family of familiesOf(rules)) this.#create(family);
     });
   }
 
-  /** Removes what these rules do not need. Errors are ignored, because a leftover route or policy matches no packet. */
+  /**
+   * Removes the routes and policies of each IP family in which the packet rules intercept nothing. Errors are ignored,
+   * because a leftover route or policy matches no packet.
+   */
   prune(rules: PacketRules): void {
     for (const family of this.#families) if (!familiesOf(rules).has(family)) this.#remove(family);
   }
@@ -59,36 +65,38 @@ export class InterceptRoutes {
 
   #create(family: IpFamily): void {
     this.#families.add(family);
-    this.#guard.keep('interception', () => {
+    this.#guard.registerSetUp('interception', () => {
       for (const knownFamily of this.#families) this.#create(knownFamily);
     });
-    this.#use(NETLINK_XFRM, (kernel) =>
+    this.#withNetlink(NETLINK_XFRM, (kernel) =>
       sendRequests(kernel, [addXfrmBlockRequest(family, marks)], [errno.EEXIST]),
     );
-    this.#use(NETLINK_ROUTE, (kernel) => {
+    this.#withNetlink(NETLINK_ROUTE, (kernel) => {
       const route = replaceRouteRequest(family, { table, link: loopback, gateway: undefined });
       sendRequests(kernel, [{ ...route, flags: NLM_F_CREATE | NLM_F_EXCL }], [errno.EEXIST]);
-      if (countRules(family, kernel) >= policyRules.length) return;
+      if (countPolicyRules(family, kernel) >= policyRules.length) return;
       // The order of the rules matters, so all are deleted and added again.
-      changeRules(family, 'RTM_DELRULE', kernel);
-      changeRules(family, 'RTM_NEWRULE', kernel);
+      changePolicyRules(family, 'RTM_DELRULE', kernel);
+      changePolicyRules(family, 'RTM_NEWRULE', kernel);
     });
   }
 
   #remove(family: IpFamily): void {
     this.#families.delete(family);
-    if (this.#families.size === 0) this.#guard.keep('interception', undefined);
+    if (this.#families.size === 0) this.#guard.registerSetUp('interception', undefined);
     attempt(() =>
-      this.#use(NETLINK_ROUTE, (kernel) => {
-        if (countRules(family, kernel) === 0) return;
-        changeRules(family, 'RTM_DELRULE', kernel);
+      this.#withNetlink(NETLINK_ROUTE, (kernel) => {
+        if (countPolicyRules(family, kernel) === 0) return;
+        changePolicyRules(family, 'RTM_DELRULE', kernel);
         sendRequests(kernel, [deleteRouteRequest(family, table)], [errno.ESRCH]);
-        this.#use(NETLINK_XFRM, (xfrm) => sendRequests(xfrm, [deleteXfrmBlockRequest(family, marks)]));
+        this.#withNetlink(NETLINK_XFRM, (xfrm) =>
+          sendRequests(xfrm, [deleteXfrmBlockRequest(family, marks)]),
+        );
       }),
     );
   }
 
-  #use(protocol: number, work: (kernel: NetlinkAccess) => void): void {
+  #withNetlink(protocol: number, work: (kernel: NetlinkAccess) => void): void {
     const connection = NetlinkConnection.open({ libc: this.#libc, protocol });
     try {
       work({ connection });
@@ -102,11 +110,15 @@ function familiesOf(rules: PacketRules | undefined): ReadonlySet<IpFamily> {
   return new Set(rules?.interceptions?.map(({ family }) => family));
 }
 
-function countRules(family: IpFamily, kernel: NetlinkAccess): number {
+function countPolicyRules(family: IpFamily, kernel: NetlinkAccess): number {
   return listRules(family, kernel).filter(({ mark }) => mark === marks.mark).length;
 }
 
-function changeRules(family: IpFamily, change: 'RTM_NEWRULE' | 'RTM_DELRULE', kernel: NetlinkAccess): void {
+function changePolicyRules(
+  family: IpFamily,
+  change: 'RTM_NEWRULE' | 'RTM_DELRULE',
+  kernel: NetlinkAccess,
+): void {
   sendRequests(
     kernel,
     policyRules.map((rule) => ownRuleRequest(family, rule, change)),

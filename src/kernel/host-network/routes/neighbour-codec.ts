@@ -104,7 +104,10 @@ export const listRoutesRequest: RouteRequest = {
   encode: (writer) => writer.zeros(RTMSG_LENGTH),
 };
 
-/** Lists the routes that have our protocol number. The kernel applies this filter only on a strict socket. */
+/**
+ * Lists the routes that have our protocol number, which is the same as that of our VIPs. The kernel applies this filter
+ * only on a socket with strict checking (NETLINK_GET_STRICT_CHK).
+ */
 export const listOwnRoutesRequest: RouteRequest = {
   ...listRoutesRequest,
   encode: (writer) => {
@@ -151,7 +154,10 @@ export function decodeNeighbour(message: MessageReader): Neighbour | undefined {
  * @param onlyPending whether to leave out the neighbours that the kernel has given up on
  * @returns the address of a neighbour that has not replied
  */
-export function decodeUnresolved(message: MessageReader, onlyPending: boolean): IpAddress | undefined {
+export function decodeUnresolvedNeighbour(
+  message: MessageReader,
+  onlyPending: boolean,
+): IpAddress | undefined {
   const states = onlyPending ? NUD_INCOMPLETE : NUD_INCOMPLETE | NUD_FAILED;
   const isIp = message.type === RTM_NEWNEIGH && [AF_INET, AF_INET6].includes(message.u8(0));
   if (!isIp || (message.u16(8) & states) === 0) return undefined;

@@ -1,8 +1,8 @@
 import type { NodePaths } from '../types.ts';
 
 /**
- * Whether all desired node paths exist. A node path is the way on which directors reach the pods of one director past
- * its IPVS. Leftover paths to directors that are gone are allowed.
+ * Whether all desired node paths exist. A node path is the way by which directors reach the pods that run on one
+ * director, bypassing the IPVS of that director. Leftover paths to directors that are gone are allowed.
  */
 export function coversNodePaths(observed: NodePaths | undefined, desired: NodePaths): boolean {
   if (observed?.uplink !== desired.uplink || observed.hardwareAddress !== desired.hardwareAddress)

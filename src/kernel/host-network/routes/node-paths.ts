@@ -13,9 +13,8 @@ import { nodePathDevices, type NodePaths, type ObservedLink, type SysctlProfile 
 /**
  * A *node path* is the way on which directors reach the pods of one director past its IPVS, through the macvlan
  * interfaces `lvs-out` and `lvs-in`; see `nodePathDevices`.
- *
- * `lvs-in` gets this address, which it needs for `rp_filter=2` to accept packets with a reverse path through another
- * device. Without one, it drops them all.
+ * This constant is the address of `lvs-in`. With `rp_filter=2`, an interface without an address drops all packets whose
+ * reverse path leads through another device.
  */
 export const nodePathAddress = '169.254.76.86' as IpAddress;
 

@@ -77,7 +77,10 @@ export function decodeRule(message: MessageReader): PolicyRule | undefined {
   return { priority, table, mark, device };
 }
 
-/** Adds or deletes one of our rules. It has priority 0, and is added after the existing rules of that priority. */
+/**
+ * Adds or deletes one of our rules. It has priority 0, and is added after the existing rules of that priority. The
+ * protocol number that marks our VIPs (`vipAddressProtocol`) marks it as ours too.
+ */
 export function ownRuleRequest(
   family: IpFamily,
   { mark, mask, table, device }: Pick<PolicyRule, 'mark' | 'table' | 'device'> & { readonly mask?: number },

@@ -75,7 +75,7 @@ export function addVxlanRequest({ ip, hardwareAddress }: RingHop, mtu: number): 
 }
 
 /** Tells a VXLAN device which host has a hardware address. */
-export function setRemoteRequest({ ip, hardwareAddress }: RingHop, link: ObservedLink): RouteRequest {
+export function setVxlanRemoteRequest({ ip, hardwareAddress }: RingHop, link: ObservedLink): RouteRequest {
   return {
     operation: 'RTM_NEWNEIGH',
     subject: `${ip} behind ${link.name}`,

@@ -14,7 +14,12 @@ import {
   type RoutingHost,
 } from './vrrp-relay-routes.ts';
 import { deleteRouteRequest, replaceRouteRequest } from './policy-codec.ts';
-import { addVxlanRequest, deleteHostRouteRequest, setRemoteRequest, withLockedMtu } from './ring-codec.ts';
+import {
+  addVxlanRequest,
+  deleteHostRouteRequest,
+  setVxlanRemoteRequest,
+  withLockedMtu,
+} from './ring-codec.ts';
 import { deleteLinkRequest, setLinkUpRequest, type RouteRequest } from './rtnetlink-codec.ts';
 import { setReversePathFilterRequest } from './tunnel-codec.ts';
 
@@ -24,8 +29,8 @@ const families = ['IPv4', 'IPv6'] as const;
 /** Returns the placeholder gateway, whose permanent neighbour entry has the hardware address of the next director. */
 const gatewayOf = (family: IpFamily): IpAddress => ringGateways[family] as IpAddress;
 /**
- * The address of the tunnel device. Even a loose reverse path filter drops all packets on a device without one
- * (__fib_validate_source).
+ * The address of the tunnel device. It needs one, because even a loose reverse path filter drops all packets on a
+ * device without an address (__fib_validate_source).
  */
 const tunnelAddress = '169.254.76.90' as IpAddress;
 const looseRpFilter = 2;
@@ -43,9 +48,9 @@ export function tunnelHardwareAddress(director: IpAddress): string {
 }
 
 /**
- * Directors form a ring, and relay the packets of routed VIPs that they do not know to the next director. This
- * reconciles the route to that director, for the packets that `ring-rules.ts` marks. If the directors are in several
- * subnets, it leads through a VXLAN tunnel. Idempotent.
+ * Reconciles the route to the next director, for the packets that `ring-rules.ts` marks. Directors form a ring, and
+ * each relays to the next one the packets of routed VIPs whose connections it does not know. If the directors are in
+ * several subnets, the route leads through a VXLAN tunnel. Idempotent.
  * @param route undefined removes it
  * @throws LvsError LVS_KERNEL_REFUSED
  */
@@ -57,7 +62,7 @@ export function keepRingRoutes(route: RingRoute | undefined, host: RoutingHost):
   const withTunnelMtu = (request: RouteRequest) =>
     tunnel === undefined ? request : withLockedMtu(request, tunnelMtu);
   const inputDevices = tunnel === undefined ? devices : [...devices, tunnel.name];
-  if (tunnel !== undefined && next !== undefined) sendRequests(host, [setRemoteRequest(next, tunnel)]);
+  if (tunnel !== undefined && next !== undefined) sendRequests(host, [setVxlanRemoteRequest(next, tunnel)]);
   for (const family of route.families) {
     const gateway = gatewayOf(family);
     if (link?.isUp === true && next !== undefined)

@@ -26,7 +26,7 @@ import {
 import {
   decodeNeighbour,
   decodeRoute,
-  decodeUnresolved,
+  decodeUnresolvedNeighbour,
   deleteNeighbourRequest,
   findRouteRequest,
   listNeighboursRequest,
@@ -43,13 +43,13 @@ import { keepRingRoutes } from './ring-routes.ts';
 import { keepLocalRoutes } from './local-routes.ts';
 import { keepVrrpRelayRoutes } from './vrrp-relay-routes.ts';
 import { RoutingGuard } from './routing-guard.ts';
-import { keepTunnelEnds, removeTunnelEnds, type TunnelHost } from './tunnel-ends.ts';
+import { ensureTunnelEnds, removeTunnelEnds, type TunnelHost } from './tunnel-ends.ts';
 import {
-  isAnnouncedOn,
+  isAnnouncingDevice,
   isOwnAddress,
   routedVipDevice,
   vipAddressProtocol,
-  withdrawnVipDevice,
+  withdrawnVipLoopback,
   type NodePaths,
   type ObservedAddress,
   type ObservedLink,
@@ -70,8 +70,8 @@ export interface RouteClientOptions {
 }
 
 /**
- * Reads and changes the links, addresses, neighbours and routes of one network namespace. It is synchronous. Of
- * addresses, it adds and removes only ours, unless `removeAddresses` names others.
+ * Reads and changes the links, addresses, neighbours and routes of one network namespace. It is synchronous. It adds
+ * and removes only our own addresses, except that `removeAddresses` removes any that it is given.
  */
 export class RouteClient {
   /** Restores our routes, policy rules and neighbour entries after another program has deleted them. */
@@ -133,7 +133,10 @@ export class RouteClient {
     );
   }
 
-  /** A kernel that lacks a family replies with all others. */
+  /**
+   * If the kernel lacks the requested family, it replies with the addresses of all other families, so the reply is
+   * filtered.
+   */
   #dumpAddresses(family: IpFamily): readonly IndexedAddress[] {
     return this.#connection
       .dump(listAddressesRequest(family), decodeAddress)
@@ -161,7 +164,7 @@ export class RouteClient {
   #readEvents(): void {
     const note = (event?: MessageReader): void => {
       if (event === undefined) this.#ipv4.forget();
-      else this.#ipv4.note(event);
+      else this.#ipv4.applyEvent(event);
       this.#hasEvents = true;
       this.#recentAddresses = undefined;
     };
@@ -181,7 +184,7 @@ export class RouteClient {
     }
     const links = new Map(linkList.map((link) => [link.name, link]));
     const existing = this.#findAddresses(bindings, linkList);
-    this.#leaveOtherDevice(bindings, links, existing);
+    this.#removeFromOtherDevice(bindings, links, existing);
     const outcomes = this.#changeVips(bindings, links, (binding, link) => {
       const address = existing.get(bindingKey(binding));
       if (address === undefined) return { request: addVipRequest(binding.vip, link) };
@@ -313,9 +316,9 @@ export class RouteClient {
    * Lists the neighbours that do not reply to ARP or neighbour discovery. With `pending`, it lists only those that the
    * kernel is still probing.
    */
-  listUnresolved(which?: 'pending'): readonly IpAddress[] {
+  listUnresolvedNeighbours(which?: 'pending'): readonly IpAddress[] {
     return this.#connection.dump(listNeighboursRequest, (message) =>
-      decodeUnresolved(message, which === 'pending'),
+      decodeUnresolvedNeighbour(message, which === 'pending'),
     );
   }
 
@@ -347,8 +350,8 @@ export class RouteClient {
   }
 
   /**
-   * A *node path* is the pair of macvlan interfaces through which directors reach the pods of one director past its
-   * IPVS; see node-paths.ts.
+   * A *node path* is a pair of macvlan interfaces (`lvs-out` and `lvs-in`). Through it, directors reach the pods on a
+   * director's node, and bypass the IPVS of that node; see node-paths.ts.
    */
   listNodePaths(): NodePaths | undefined {
     return readNodePaths(this.#nodePathHost);
@@ -362,11 +365,14 @@ export class RouteClient {
     removeNodePaths(this.#nodePathHost);
   }
 
-  /** Sets up the route to the next director, for the relayed packets of routed VIPs. Undefined removes it. */
+  /**
+   * Directors form a ring, in which each relays the packets of routed VIPs to the next. This sets up the route to the
+   * next director. Undefined removes it.
+   */
   keepRingRoutes(route: RingRoute | undefined): void {
     const make = () =>
       keepRingRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
-    this.guard.keep('ring', route && make);
+    this.guard.registerSetUp('ring', route && make);
     make();
   }
 
@@ -374,7 +380,7 @@ export class RouteClient {
   keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined): void {
     const make = () =>
       keepVrrpRelayRoutes(route, { connection: this.#connection, listLinks: () => this.listLinks() });
-    this.guard.keep('relay', route && make);
+    this.guard.registerSetUp('relay', route && make);
     make();
   }
 
@@ -383,7 +389,7 @@ export class RouteClient {
    */
   keepLocalRoutes(vips: readonly IpAddress[]): void {
     const make = () => keepLocalRoutes(vips, this.#connection);
-    this.guard.keep('localRoutes', vips.length > 0 ? make : undefined);
+    this.guard.registerSetUp('localRoutes', vips.length > 0 ? make : undefined);
     make();
   }
 
@@ -392,7 +398,7 @@ export class RouteClient {
    * @returns what was missing
    */
   keepTunnelEnds(readSysctls: ReadSysctls): readonly string[] {
-    return keepTunnelEnds({ ...this.#tunnelHost, readSysctls });
+    return ensureTunnelEnds({ ...this.#tunnelHost, readSysctls });
   }
 
   removeTunnelEnds(readSysctls: ReadSysctls): void {
@@ -419,14 +425,14 @@ export class RouteClient {
    * Removes a VIP from `lvs0` before it is bound on `lo`, where withdrawn VIPs are kept, and vice versa. FRR does not
    * notice that an address leaves `lvs0` if it is on two devices for a moment.
    */
-  #leaveOtherDevice(
+  #removeFromOtherDevice(
     bindings: readonly VipBinding[],
     links: ReadonlyMap<string, ObservedLink>,
     existing: ReadonlyMap<string, ObservedAddress>,
   ): void {
     const requests = bindings.flatMap(({ vip, device }) => {
-      if (isAnnouncedOn(device)) return [];
-      const other = device === routedVipDevice ? withdrawnVipDevice : routedVipDevice;
+      if (isAnnouncingDevice(device)) return [];
+      const other = device === routedVipDevice ? withdrawnVipLoopback : routedVipDevice;
       const link = links.get(other);
       const address = existing.get(`${vip} ${other}`);
       // Without IFA_PROTO (before Linux 5.18), only an address on our own device is known to be ours.

@@ -84,12 +84,12 @@ export class RoutingGuard {
   }
 
   /**
-   * Registers the call that sets up the routing of one purpose.
-   * @param make must be idempotent. Undefined ends the repairs.
+   * Registers the call that sets up the routing of one purpose, so that `restore` can repeat it.
+   * @param setUp must be idempotent. Undefined ends the repairs.
    */
-  keep(purpose: Purpose, make: (() => unknown) | undefined): void {
-    if (make === undefined) this.#setUpCalls.delete(purpose);
-    else this.#setUpCalls.set(purpose, make);
+  registerSetUp(purpose: Purpose, setUp: (() => unknown) | undefined): void {
+    if (setUp === undefined) this.#setUpCalls.delete(purpose);
+    else this.#setUpCalls.set(purpose, setUp);
   }
 
   /** The first call starts listening. Later ones cost one system call while nothing changes. */
@@ -114,22 +114,23 @@ export class RoutingGuard {
   /** @returns the names of what was missing @throws LvsError if the kernel cannot be read */
   restore(): readonly string[] {
     if (this.#setUpCalls.size === 0) return [];
-    const before = new Set(this.#list());
+    const before = new Set(this.#listOwnRouting());
     // A failure is ignored. An interface that is down takes no route, and when it comes up, its event starts the next
     // repair.
-    for (const make of this.#setUpCalls.values()) unlessRejected(make);
-    return this.#list().filter((name) => !before.has(name));
+    for (const setUp of this.#setUpCalls.values()) ignoreLvsError(setUp);
+    return this.#listOwnRouting().filter((name) => !before.has(name));
   }
 
   close(): void {
     this.#monitor?.close();
   }
 
-  #list(): readonly string[] {
+  /** Names our policy rules (they have priority 0), routes and neighbour entries that the kernel has now. */
+  #listOwnRouting(): readonly string[] {
     const connection = this.#connection;
     // A kernel may lack IPv6 or policy routing.
     const rules = (['IPv4', 'IPv6'] as const).flatMap((family) =>
-      (unlessRejected(() => connection.dump(listRulesRequest(family), decodeRule)) ?? [])
+      (ignoreLvsError(() => connection.dump(listRulesRequest(family), decodeRule)) ?? [])
         .filter(({ priority }) => priority === 0)
         .map(({ table, device = 'any interface' }) => `${family} rule from ${device} to table ${table}`),
     );
@@ -153,7 +154,7 @@ export class RoutingGuard {
   }
 }
 
-function unlessRejected<T>(work: () => T): T | undefined {
+function ignoreLvsError<T>(work: () => T): T | undefined {
   try {
     return work();
   } catch (error) {
@@ -164,6 +165,7 @@ function unlessRejected<T>(work: () => T): T | undefined {
 
 /** @returns undefined for a route of another program */
 function nameRoute(message: MessageReader): string | undefined {
+  // Our routes carry the same protocol number as our addresses.
   if (message.u8(5) !== vipAddressProtocol) return undefined;
   let [destination, table] = [message.u8(0) === AF_INET ? '0.0.0.0/0' : '::/0', 0];
   const attributes = message.attributes(RTMSG_LENGTH, 'RTM_NEWROUTE');

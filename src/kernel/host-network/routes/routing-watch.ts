@@ -12,7 +12,7 @@ export interface RoutingWatch {
   /** Returns the addresses of the host. It is the same list until a link or an address changes. */
   readAddresses(): readonly ObservedAddress[];
   /** Whether a route or a policy rule has changed since the last call. Own changes count too. */
-  pollRoutes(): boolean;
+  pollRouteChanges(): boolean;
   close(): void;
 }
 
@@ -31,7 +31,7 @@ export function openRoutingWatch(): RoutingWatch {
       if (client.pollChanged()) addresses = undefined;
       return (addresses ??= client.listAddresses());
     },
-    pollRoutes: () => {
+    pollRouteChanges: () => {
       let hasEvents = false;
       return !monitor.drainEvents(() => (hasEvents = true)) || hasEvents;
     },

@@ -133,9 +133,9 @@ export function deleteLinkRequest(link: Pick<ObservedLink, 'index' | 'name'>): R
 
 /**
  * Adds a VIP as a host address, marked as ours (IFA_PROTO, kept by Linux 5.18 and later, ignored before). An IPv6 VIP
- * skips duplicate address detection, which would keep it silent for two seconds. A VIP has the preferred lifetime 0:
- * IPv6 would otherwise choose it as the source of the host's own connections, and Flannel takes a permanent address as
- * the node's before one from DHCP.
+ * skips duplicate address detection, which would keep it silent for two seconds. A VIP has the preferred lifetime 0,
+ * for two reasons. IPv6 would otherwise choose it as the source of the host's own connections. And Flannel would take
+ * it for the node's address, because it prefers a permanent address to one from DHCP.
  */
 export function addVipRequest(vip: IpAddress, link: Pick<ObservedLink, 'index' | 'name'>): RouteRequest {
   return {

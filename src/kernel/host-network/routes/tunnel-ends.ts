@@ -21,10 +21,10 @@ const kinds = { IPv4: 'ipip', IPv6: 'ip6tnl' } as const;
 const modules = { IPv4: 'ipip', IPv6: 'ip6_tunnel' } as const;
 
 /**
- * The device needs an address for `rp_filter=2` to accept packets with a reverse path through another device. Without
- * one, it drops them all.
+ * With `rp_filter=2`, the device accepts packets whose reverse path leads through another device, but only if it has an
+ * address. Without one, it drops them all.
  */
-const ownAddress = '169.254.76.87' as IpAddress;
+const tunnelDeviceAddress = '169.254.76.87' as IpAddress;
 const rpFilterPath = `net/ipv4/conf/${tunnelDevices.IPv4}/rp_filter`;
 const defaultRpFilterPath = 'net/ipv4/conf/default/rp_filter';
 
@@ -41,12 +41,13 @@ export function isRpFilterLoose({ readSysctls }: Pick<TunnelHost, 'readSysctls'>
 }
 
 /**
- * Creates what is missing. Pod networks with IPIP use the same device. If it has their address, ours is not added:
- * theirs works as well, and they would remove ours again.
+ * Sets up the devices that decapsulate tunnelled packets on a node, as far as they are not set up yet. Pod networks
+ * with IPIP use the same device. If it has their address, ours is not added: theirs works as well, and they would
+ * remove ours again.
  * @returns what was missing
  * @throws LvsError when the kernel rejects a request
  */
-export function keepTunnelEnds(host: TunnelHost): readonly string[] {
+export function ensureTunnelEnds(host: TunnelHost): readonly string[] {
   const hasIpv6 = host.readSysctls(['net/ipv6/conf/all/forwarding']).size > 0;
   const missing: string[] = [];
   for (const family of hasIpv6 ? (['IPv4', 'IPv6'] as const) : (['IPv4'] as const)) {
@@ -69,7 +70,7 @@ export function keepTunnelEnds(host: TunnelHost): readonly string[] {
     if (family === 'IPv4') {
       if (!host.listAddresses([link]).some(({ ip }) => ipFamily(ip) === 'IPv4')) {
         missing.push(`an address on ${name}`);
-        requests.push(addLinkAddressRequest(ownAddress, link));
+        requests.push(addLinkAddressRequest(tunnelDeviceAddress, link));
       }
       if (!isRpFilterLoose(host)) {
         missing.push(`rp_filter=2 on ${name}`);
@@ -92,12 +93,12 @@ export function removeTunnelEnds(host: TunnelHost): void {
     const link = links.find((candidate) => candidate.name === name);
     if (link === undefined) continue;
     const addresses = host.listAddresses([link]).filter(({ ip }) => !ip.startsWith('fe80:'));
-    const isOwn = addresses.some(({ ip }) => ip === ownAddress);
-    const isShared = addresses.some(({ ip }) => ip !== ownAddress);
+    const hasOurAddress = addresses.some(({ ip }) => ip === tunnelDeviceAddress);
+    const hasForeignAddress = addresses.some(({ ip }) => ip !== tunnelDeviceAddress);
     sendChanges(host, [
-      ...(isOwn ? [deleteVipRequest(ownAddress, link)] : []),
+      ...(hasOurAddress ? [deleteVipRequest(tunnelDeviceAddress, link)] : []),
       ...(name === tunnelDevices.IPv4 ? [setReversePathFilterRequest(link, defaultRpFilter)] : []),
-      ...(isShared ? [] : [setLinkDownRequest(link)]),
+      ...(hasForeignAddress ? [] : [setLinkDownRequest(link)]),
     ]);
   }
 }

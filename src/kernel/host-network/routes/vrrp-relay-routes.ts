@@ -25,17 +25,17 @@ import type { ObservedLink, VrrpRelayRoute } from '../types.ts';
 const tables = { onward: 0x4c56, here: 0x4c57 } as const;
 
 /**
- * A placeholder gateway with a permanent neighbour entry for the next director. So both families need only its hardware
- * address, and the next director changes atomically. The IPv6 address is not link-local, because clients would be
- * redirected to it (ndisc_send_redirect).
+ * The route to the next director has this placeholder as its gateway, and a permanent neighbour entry maps it to that
+ * director's hardware address. So both families need only the hardware address, and the next director changes
+ * atomically. The IPv6 address is not link-local, because clients would be redirected to it (ndisc_send_redirect).
  */
-const nextDirector: Readonly<Record<IpFamily, IpAddress>> = {
+const nextDirectorGateway: Readonly<Record<IpFamily, IpAddress>> = {
   IPv4: '169.254.76.88' as IpAddress,
   IPv6: 'fd4c:5600::57' as IpAddress,
 };
 
 /** The gateway of version 0.1.0. The kernel rejects it on a node that also has it on `tunl0`. */
-const legacyNextDirector = '169.254.76.87' as IpAddress;
+const legacyGateway = '169.254.76.87' as IpAddress;
 
 /**
  * These errors mean that the interface is down, gone, or without IPv6. That is no fault of the kernel, and the route is
@@ -64,7 +64,7 @@ export function keepVrrpRelayRoutes(route: VrrpRelayRoute | undefined, host: Rou
     return;
   }
   for (const family of families) {
-    const next = nextDirector[family];
+    const next = nextDirectorGateway[family];
     sendRequests(
       host,
       [
@@ -107,7 +107,7 @@ function removeEverything(host: RoutingHost): void {
     .dump(listNeighboursRequest, decodeNeighbour)
     .flatMap(({ ip, linkIndex }) => {
       const link = linksByIndex.get(linkIndex);
-      return link !== undefined && [...Object.values(nextDirector), legacyNextDirector].includes(ip)
+      return link !== undefined && [...Object.values(nextDirectorGateway), legacyGateway].includes(ip)
         ? [deleteNeighbourRequest(ip, link)]
         : [];
     });
@@ -144,10 +144,10 @@ interface DesiredPolicyRules {
 }
 
 /**
- * Keeps our policy rules ahead of the local table, which would take every packet on the host that has the VIP. Other
- * programs expect the local rule at priority 0, so ours have the same priority, and the order of insertion decides. A
- * rule that is needed is never removed and added again, because our iptables rules would reset a connection whose
- * packet arrived at that moment.
+ * Keeps our policy rules ahead of the rule for the local table, which would take every packet on the host that has the
+ * VIP. Other programs expect the local rule at priority 0, so ours have the same priority, and the order of insertion
+ * decides. A rule that is needed is never removed and added again, because our iptables rules would reset a connection
+ * whose packet arrived at that moment.
  */
 export function keepRulesBeforeLocal(
   family: IpFamily,

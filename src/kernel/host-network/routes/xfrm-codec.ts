@@ -12,12 +12,12 @@ const XFRMA_MARK = 21;
 const XFRM_POLICY_IN = 0;
 const XFRM_POLICY_BLOCK = 1;
 
-interface Marks {
+interface MaskedMark {
   readonly mark: number;
   readonly mask: number;
 }
 
-export function addXfrmBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
+export function addXfrmBlockRequest(family: IpFamily, marks: MaskedMark): RouteRequest {
   return {
     operation: 'XFRM_MSG_NEWPOLICY',
     subject: `input policy of ${family}`,
@@ -34,7 +34,7 @@ export function addXfrmBlockRequest(family: IpFamily, marks: Marks): RouteReques
   };
 }
 
-export function deleteXfrmBlockRequest(family: IpFamily, marks: Marks): RouteRequest {
+export function deleteXfrmBlockRequest(family: IpFamily, marks: MaskedMark): RouteRequest {
   return {
     operation: 'XFRM_MSG_DELPOLICY',
     subject: `input policy of ${family}`,
@@ -57,7 +57,7 @@ function writeSelector(writer: MessageWriter, family: IpFamily): void {
   writer.zeros(14);
 }
 
-function writeMarks(writer: MessageWriter, { mark, mask }: Marks): void {
+function writeMarks(writer: MessageWriter, { mark, mask }: MaskedMark): void {
   const start = writer.beginAttribute(XFRMA_MARK);
   writer.u32(mark);
   writer.u32(mask);

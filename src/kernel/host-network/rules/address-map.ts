@@ -12,7 +12,7 @@ export interface AddressNode<Value> {
   /** The number of addresses below. */
   readonly size: number;
   /**
-   * The number of levels on the longest path down to a node with at most `fanOut` addresses. dispatch-tree.ts uses it
+   * The number of levels on the longest path down to a node with at most `dispatchTreeFanOut` addresses. dispatch-tree.ts uses it
    * to limit the nesting of chains.
    */
   readonly height: number;
@@ -24,13 +24,13 @@ export interface AddressNode<Value> {
 }
 
 const bitsPerDigit = 3;
-export const fanOut = 1 << bitsPerDigit;
+export const dispatchTreeFanOut = 1 << bitsPerDigit;
 const noChildren = [] as const;
 
 function digitsOf(address: IpAddress): string {
   const family = ipFamily(address);
   const length = Math.ceil(ipBits(family) / bitsPerDigit);
-  return family.slice(-1) + ipToBigInt(address).toString(fanOut).padStart(length, '0');
+  return family.slice(-1) + ipToBigInt(address).toString(dispatchTreeFanOut).padStart(length, '0');
 }
 
 /** The network of a node whose addresses are of one family. */
@@ -89,7 +89,7 @@ function joinNodes<Value>(
   return {
     digits: first.digits.slice(0, sharedLength),
     size,
-    height: size <= fanOut ? 0 : 1 + Math.max(...children.map(({ height }) => height)),
+    height: size <= dispatchTreeFanOut ? 0 : 1 + Math.max(...children.map(({ height }) => height)),
     children,
     address: first.address,
     value: first.value,

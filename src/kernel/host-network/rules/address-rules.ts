@@ -14,6 +14,7 @@ import type { HostChainName, PacketRules, PortSpan, VipClaim } from '../types.ts
  * The fields of `PacketRules` (../types.ts) that are lists with an address in each item, so that they can be split by
  * address. Their names are fixed, because a state file stores them. The less obvious ones are:
  *
+ * - `podSourceNat`: ports with SNAT only for clients in the pod networks.
  * - `remotePorts`: ports that another director serves on the address of its node.
  * - `mixed`: SNAT ports that are not relayed, because they also have DR or TUN servers, or are on a node's address.
  * - `sourceVips`: VIPs that are themselves the SNAT address.

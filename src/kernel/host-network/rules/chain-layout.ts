@@ -55,7 +55,7 @@ export class ChainLayout {
   get tables(): RuleTables {
     return new Map(
       tableNames
-        .map((name) => [name, this.#tables[name].whole] as const)
+        .map((name) => [name, this.#tables[name].wholeTable] as const)
         .filter(([, { chains }]) => chains.size > 0),
     );
   }
@@ -168,7 +168,7 @@ class TableLayout {
    */
   #proxyJumps: RuleTable['kubeProxyJumps'];
 
-  get whole(): RuleTable {
+  get wholeTable(): RuleTable {
     return { ...this.#fixed, chains: new Map([...this.#fixed.chains, ...this.#branches]) };
   }
 

@@ -4,7 +4,7 @@ import type { Firewall } from '../firewall/catch-alls.ts';
 import type { Destinations } from '../firewall/destinations.ts';
 import { formatMark } from '../marks.ts';
 import type { HostChainName, PortSpan, VipClaim } from '../types.ts';
-import { fanOut } from './address-map.ts';
+import { dispatchTreeFanOut } from './address-map.ts';
 import type { AddressRules, HostWideRules, AddressTrait } from './address-rules.ts';
 
 // The types and helpers from which our iptables chains are rendered. A *foreign* rule or chain is one of another
@@ -34,7 +34,7 @@ export interface Jump {
    * Set only on a jump that was read from the kernel. The jump itself is in its place, but the additional jumps that
    * foreign rules make necessary (extra-jumps.ts) are missing or misplaced.
    */
-  readonly isBypassed?: true;
+  readonly lacksExtraJumps?: true;
   /**
    * Set only on a jump that was read from the kernel. kube-proxy's firewall precedes this jump, which must therefore
    * move as soon as a Service has to bypass that firewall.
@@ -67,7 +67,10 @@ export interface RuleTable {
 
 /** Where the jumps of extra-jumps.ts are, and the foreign rules that need them. */
 export interface ExtraJumpPlaces {
-  /** The extra jumps that the kernel has, and their gates: the chains that return some ports to the firewall. */
+  /**
+   * The extra jumps that the kernel has, and their gates. A gate is a chain that an extra jump passes first, and that
+   * returns the `withheld` ports to the firewall.
+   */
   readonly present: {
     readonly jumps: readonly (Jump & { readonly position: number })[];
     readonly gates: Chains;
@@ -136,7 +139,10 @@ export interface FamilyRules extends RenderSettings {
   readonly host: HostWideRules;
   /** Whether any address has the trait, such as a TCP port or SNAT. */
   readonly anyAddressHas: (trait: AddressTrait) => boolean;
-  /** Whether conntrack is on already. Otherwise no rule may have a conntrack match, which would turn it on. */
+  /**
+   * Whether the host already tracks connections. If it does not, no rule may have a conntrack match, because that would
+   * turn tracking on.
+   */
   readonly usesConntrack: boolean;
   /** Whether the tree has an address. */
   readonly isTreeInUse: (dispatch: AddressDispatch) => boolean;
@@ -164,7 +170,7 @@ const digestLength = 16;
  * Names a chain by a digest of what it matches, because a name has only 28 characters. The digest is decimal, so that
  * earlier releases take the chain for one of their own, and a rollback removes it.
  */
-export function nameChain(root: string, subject: string): string {
+export function nameChainByDigest(root: string, subject: string): string {
   const digest = createHash('sha256').update(subject).digest().readBigUInt64BE();
   return `${root}-${String(digest).padStart(digestLength, '0').slice(-digestLength)}`;
 }
@@ -175,7 +181,7 @@ export const digestPattern = new RegExp(`-\\d{${digestLength}}$`);
  * If there are more directors than this, the rules that list them move to a chain of their own, so that the packets of
  * clients do not have to pass them.
  */
-export const maxInlineDirectors = fanOut;
+export const maxInlineDirectors = dispatchTreeFanOut;
 
 export type PortRange = Pick<PortSpan, 'port' | 'endPort'>;
 

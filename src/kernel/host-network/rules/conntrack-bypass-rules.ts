@@ -27,14 +27,14 @@ function matchTracked({ claims, tracked, sourceVips, ftp }: AddressRules): reado
 const isTcpWithoutSyn = '-p tcp -m tcp ! --tcp-flags SYN,ACK SYN';
 
 /**
- * Lets all TCP packets but SYNs skip the NOTRACK rules of `untrackedTree`, and so stay tracked. It is used while all
- * services need conntrack. Those rules then only exempt the unclaimed ports of a VIP, and no connection opens there
- * without a SYN.
+ * Keeps all TCP packets but SYNs tracked, by returning before the NOTRACK rules of `untrackedTree`. It is used while
+ * all services need conntrack. The NOTRACK rules then only concern the unclaimed ports of a VIP. For those it is enough
+ * to exempt SYNs, because no connection opens without one.
  */
 export const trackNonSynRule = `${isTcpWithoutSyn} -j RETURN`;
 /**
- * Keeps the DNAT rules of other programs (foreign DNAT) from the packets that `trackNonSynRule` leaves tracked, because
- * conntrack may take such a packet for a new connection.
+ * Accepts the packets that `trackNonSynRule` leaves tracked, before the DNAT rules of other programs (foreign DNAT) see
+ * them. Conntrack may take such a packet for a new connection, and those rules would then translate it.
  */
 export const acceptNonSynRule = `${isTcpWithoutSyn} -m addrtype --dst-type LOCAL -j ACCEPT`;
 
@@ -125,7 +125,7 @@ export function renderDnatBypass({
     dnatBypassTree,
     uplinks.map((name) => ({ chain: 'PREROUTING', rule: `-i ${name} -j ${dnatBypassTree.root}` })),
     // A backup director must accept the packets that it is to relay to the next director, or kube-proxy would translate
-    // them. That can happen only if a Service has `ipMode: VIP`, as those in `proxyBypassTree` do.
+    // them. kube-proxy does so only for a Service with `ipMode: VIP`. `proxyBypassTree` is in use for such Services.
     isTreeInUse(vrrpRelayTree) && isTreeInUse(proxyBypassTree) ? [acceptRelayedRule] : [],
   );
 }

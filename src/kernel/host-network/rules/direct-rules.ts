@@ -4,9 +4,10 @@ import { matchPorts, type RuleTable } from './chain-parts.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Limits the connection tracking of ports that have only DR and TUN servers, here called *direct* ports. conntrack sees
- * no reply of such a server. If it has kept a client's SYN, as it does with `net.ipv4.vs.conntrack=1`, all later
- * packets are INVALID. Otherwise the FIN is. So these ports are tracked only as far as the host's firewall needs it.
+ * Limits the connection tracking of ports that have only DR and TUN servers, here called *direct* ports. Such a server
+ * replies straight to the client, so conntrack sees only one direction. If conntrack has kept the entry for a client's
+ * SYN, as it does with `net.ipv4.vs.conntrack=1`, it classifies all later packets as INVALID. Otherwise only the FIN is
+ * INVALID. So these ports are tracked only as far as the host's firewall needs it.
  */
 
 /**

@@ -11,17 +11,17 @@ import {
 } from '#base';
 import {
   childTowards,
-  fanOut,
+  dispatchTreeFanOut,
   listLeaves,
   prefixOf,
   type AddressMap,
   type AddressNode,
 } from './address-map.ts';
-import { nameChain, type Chains, type AddressDispatch } from './chain-parts.ts';
+import { nameChainByDigest, type Chains, type AddressDispatch } from './chain-parts.ts';
 import { splitByPort } from './port-tree.ts';
 
 /**
- * Dispatches a packet to the rules of its address, in at most `fanOut` (8) rules per level. The chains follow a radix
+ * Dispatches a packet to the rules of its address, in at most `dispatchTreeFanOut` (8) rules per level. The chains follow a radix
  * tree of the addresses.
  *
  * ```
@@ -30,7 +30,7 @@ import { splitByPort } from './port-tree.ts';
  * ```
  *
  * A chain is named after its prefix, so a new address renames no chain but those of its siblings. Siblings that are
- * treated alike share a chain. Up to `fanOut` addresses give the same chains as in version 0.3.0.
+ * treated alike share a chain. Up to `dispatchTreeFanOut` addresses give the same chains as in version 0.3.0.
  *
  * Pools hand out consecutive addresses. If all addresses of a prefix are treated alike, one rule serves that block.
  */
@@ -49,7 +49,7 @@ const maxBranchLevels = 6;
  * The largest block that one rule serves. Each edit compares all addresses of the neighbouring blocks, so larger blocks
  * would cost more than they save.
  */
-const maxBlockSize = fanOut ** 2;
+const maxBlockSize = dispatchTreeFanOut ** 2;
 
 const matchOptions = {
   destination: '-d',
@@ -78,13 +78,13 @@ export function renderBranches(
   tree: RulesByAddress,
   except: RulesByAddress,
 ): Chains {
-  const listBelow = (node: Branch): readonly Branch[] =>
-    listEntries(node)
+  const listNewBranches = (node: Branch): readonly Branch[] =>
+    listChainEntries(node)
       .filter((entry) => entry.size > 1 && !hasBranch(except, entry) && !isBlock(entry))
-      .flatMap((entry) => [entry, ...listBelow(entry)]);
+      .flatMap((entry) => [entry, ...listNewBranches(entry)]);
   return new Map(
-    (tree === undefined ? [] : listBelow(tree)).flatMap((node) => [
-      ...renderBranch(dispatch, node, nameChain(dispatch.root, node.digits)),
+    (tree === undefined ? [] : listNewBranches(tree)).flatMap((node) => [
+      ...renderBranch(dispatch, node, nameChainByDigest(dispatch.root, node.digits)),
     ]),
   );
 }
@@ -92,15 +92,15 @@ export function renderBranches(
 /**
  * Lists the nodes for which the chain of this node has a rule: its addresses if they are few, and else its branches.
  */
-function listEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
-  if (node.size <= fanOut) return listLeaves(node);
-  return node.children.flatMap((child) => (child.height < maxBranchLevels ? child : listEntries(child)));
+function listChainEntries<Value>(node: AddressNode<Value>): readonly AddressNode<Value>[] {
+  if (node.size <= dispatchTreeFanOut) return listLeaves(node);
+  return node.children.flatMap((child) => (child.height < maxBranchLevels ? child : listChainEntries(child)));
 }
 
 /** Whether the node has every address of its prefix, all with equal rules, so that one rule can serve them. */
 function isBlock(node: Branch): boolean {
   return (
-    node.children.length === fanOut &&
+    node.children.length === dispatchTreeFanOut &&
     node.size <= maxBlockSize &&
     node.size === countAddresses(prefixOf(node)) &&
     listLeaves(node).every(({ value }) => isSameList(value, node.value))
@@ -112,7 +112,7 @@ function countAddresses({ address, prefixLength }: Cidr): number {
 }
 
 function hasBranch(tree: RulesByAddress, branch: Branch): boolean {
-  if (tree === undefined || tree.size <= fanOut) return false;
+  if (tree === undefined || tree.size <= dispatchTreeFanOut) return false;
   const child = childTowards(tree, branch.digits);
   return child === branch || hasBranch(child, branch);
 }
@@ -122,17 +122,17 @@ function renderBranch(dispatch: AddressDispatch, node: Branch, name: string): Ch
   const isRoot = name === dispatch.root;
   const chains = new Map<string, readonly string[]>([[name, []]]);
   const leafNames = new Map<string, string>();
-  const rules = listEntries(node).flatMap((entry) => {
+  const rules = listChainEntries(node).flatMap((entry) => {
     const { address, digits, size, value } = entry;
     const match = matchPrefix(
       dispatch,
       size > 1 ? prefixOf(entry) : { address, prefixLength: leafLength(dispatch, address) },
     );
-    if (size > 1 && !isBlock(entry)) return `${match} -g ${nameChain(dispatch.root, digits)}`;
+    if (size > 1 && !isBlock(entry)) return `${match} -g ${nameChainByDigest(dispatch.root, digits)}`;
     const leaf = splitByPort(dispatch, address, value);
     for (const [chain, portRules] of leaf.chains) chains.set(chain, portRules);
     // With `isInline`, the rules of each address stand in the root chain itself, as long as the tree has few addresses.
-    if (dispatch.isInline === true && isRoot && node.size <= fanOut)
+    if (dispatch.isInline === true && isRoot && node.size <= dispatchTreeFanOut)
       return leaf.rules.map((rule) => `${match} ${rule}`);
     const rulesKey = leaf.rules.join('\n');
     const target = leafNames.get(rulesKey) ?? `${name}${isRoot ? '-' : ''}${leafNames.size + 1}`;

@@ -12,7 +12,13 @@
  */
 import { formatCidr, isEqualJson } from '#base';
 import { listNetworks, type Destinations } from '../firewall/destinations.ts';
-import { matchPorts, nameChain, type ExtraJumpPlaces, type Jump, type RuleTable } from './chain-parts.ts';
+import {
+  matchPorts,
+  nameChainByDigest,
+  type ExtraJumpPlaces,
+  type Jump,
+  type RuleTable,
+} from './chain-parts.ts';
 import { toPortableRule } from './older-iptables.ts';
 
 export const guardJump = '-j LVS-GUARD';
@@ -33,7 +39,7 @@ export function isExtraJump(rule: string): boolean {
  * to the host (REPLY), and for messages from and to other directors (PEERS, TELL). The target decides, because jumps
  * that were read from the kernel lack `isLast`.
  */
-export const isLastJump = (rule: string): boolean => /-j LVS-(?:OPEN|REPLY|PEERS|TELL)$/.test(rule);
+export const isEndOfChainJump = (rule: string): boolean => /-j LVS-(?:OPEN|REPLY|PEERS|TELL)$/.test(rule);
 
 type ExtraJumps = ExtraJumpPlaces['present'];
 type PlacedJump = ExtraJumps['jumps'][number];
@@ -48,7 +54,7 @@ function renderExtraJumps(
   const gates = new Map<string, readonly string[]>();
   const enterGate = (withheld: Destinations): string => {
     const rules = renderGate(withheld);
-    const name = `LVS-OPEN-${nameChain('', rules.join()).slice(-12)}`;
+    const name = `LVS-OPEN-${nameChainByDigest('', rules.join()).slice(-12)}`;
     gates.set(name, rules);
     return `-j ${name}`;
   };
@@ -56,8 +62,10 @@ function renderExtraJumps(
     earlyAcceptPosition !== undefined && usualJumps.some(({ rule }) => rule === guardJump)
       ? earlyGuardJumps.map((rule) => ({ chain: 'INPUT', rule, position: earlyAcceptPosition }))
       : [];
+  // `root` is the built-in chain that leads to the opening. `scope` has the catch-all's matches of interface and
+  // protocol.
   for (const { root, chain, position, scope, withheld } of openings)
-    for (const { rule } of usualJumps.filter((jump) => jump.chain === root && isLastJump(jump.rule))) {
+    for (const { rule } of usualJumps.filter((jump) => jump.chain === root && isEndOfChainJump(jump.rule))) {
       // FORWARD may jump to the same foreign chain, so only packets for this host are accepted there.
       const localMatch = chain !== root && /OPEN|REPLY/.test(rule) ? '-m addrtype --dst-type LOCAL ' : '';
       const jump = rule === openJump && withheld.length > 0 ? enterGate(withheld) : rule;
@@ -90,11 +98,11 @@ function renderGate(withheld: Destinations): readonly string[] {
 }
 
 export function areExtraJumpsInPlace(places: ExtraJumpPlaces, usualJumps: readonly Jump[]): boolean {
-  const outline = ({ jumps, gates }: ExtraJumps) => [
+  const toComparable = ({ jumps, gates }: ExtraJumps) => [
     jumps.map(formatInsertion).toSorted(),
     Object.fromEntries(gates),
   ];
-  return isEqualJson(outline(places.present), outline(renderExtraJumps(places, usualJumps)));
+  return isEqualJson(toComparable(places.present), toComparable(renderExtraJumps(places, usualJumps)));
 }
 
 /**

@@ -6,7 +6,7 @@ import { formatMark, vrrpRelayMarks } from '../marks.ts';
 import { mapTables, type RuleTables } from './chain-parts.ts';
 import { acceptNonSynRule, trackNonSynRule } from './conntrack-bypass-rules.ts';
 import { passRoutedRule } from './reset-rules.ts';
-import { resetQueueChain, isReset, passRejectionsRule } from './rule-tables.ts';
+import { resetQueueChain, tcpResetMatch, skipRejectResetsRule } from './rule-tables.ts';
 import { resetLostRule, serveSynRule } from './vrrp-relay-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
@@ -25,9 +25,9 @@ const formerRules: ReadonlyMap<string, readonly string[]> = new Map([
       resetLostRule.replace(/0x\S+/, formatMark(mark)),
     ),
   ],
-  [`${resetQueueChain} ${passRejectionsRule}`, []],
+  [`${resetQueueChain} ${skipRejectResetsRule}`, []],
   [
-    `OUTPUT ${isReset} -j ${resetQueueChain}`,
+    `OUTPUT ${tcpResetMatch} -j ${resetQueueChain}`,
     ['RST', 'RST,ACK -m owner --socket-exists'].map(
       (flags) => `-p tcp -m tcp --tcp-flags RST,ACK ${flags} -j ${resetQueueChain}`,
     ),

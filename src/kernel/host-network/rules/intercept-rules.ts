@@ -1,5 +1,5 @@
 import { formatCidr, parseCidr, tryParseCidr, type Cidr, type IpFamily } from '#base';
-import { formatMark, interceptMarks, refusedMark } from '../marks.ts';
+import { formatMark, interceptMarks, noCacheMark } from '../marks.ts';
 import type { Interception } from '../types.ts';
 import { matchPorts, type RuleTable, type TableName } from './chain-parts.ts';
 import { readPortRule } from './port-tree.ts';
@@ -34,14 +34,20 @@ export function renderInterceptions(
   const entries = interceptions.flatMap(({ ports, mark }) =>
     matchPorts(ports).map((match) => `${match} -j ${chainsOf(mark).sources}`),
   );
-  const accept = (chain: string) => ({ chain, rule: `-m mark --mark ${anyInterceptMark} -j ${root}` });
+  const jumpIfIntercepted = (chain: string) => ({
+    chain,
+    rule: `-m mark --mark ${anyInterceptMark} -j ${root}`,
+  });
   const unreachable = `${family === 'IPv4' ? 'icmp' : 'icmp6'}-port-unreachable`;
   const mangle = {
     chains: new Map([[root, entries], ...interceptions.flatMap(renderChains)]),
     jumps: [{ chain: 'PREROUTING', rule: `-j ${root}` }],
   };
   // A router's own DNAT and masquerading would change the packets.
-  const nat = { chains: new Map([[root, ['-j ACCEPT']]]), jumps: ['PREROUTING', 'POSTROUTING'].map(accept) };
+  const nat = {
+    chains: new Map([[root, ['-j ACCEPT']]]),
+    jumps: ['PREROUTING', 'POSTROUTING'].map(jumpIfIntercepted),
+  };
   const filter = {
     chains: new Map([
       [root, ['-j ACCEPT']],
@@ -50,10 +56,10 @@ export function renderInterceptions(
     jumps: [
       // Intercepted packets pass INPUT and OUTPUT on their way through IPVS. They are accepted, because the host's
       // rules in these chains are not written for routed traffic.
-      ...['INPUT', 'OUTPUT'].map(accept),
-      // Clients are rejected here while no cache is up. IPVS cannot do that: its ICMP error would come from the
-      // destination, which this host does not have.
-      { chain: 'FORWARD', rule: `-m mark --mark ${formatMark(refusedMark)} -j ${rejectChain}` },
+      ...['INPUT', 'OUTPUT'].map(jumpIfIntercepted),
+      // Clients are rejected here while no cache is up. IPVS cannot do that: its ICMP error would have the client's
+      // destination as its source address, and this host does not have that address.
+      { chain: 'FORWARD', rule: `-m mark --mark ${formatMark(noCacheMark)} -j ${rejectChain}` },
     ],
   };
   return { mangle, nat, filter };
@@ -61,7 +67,7 @@ export function renderInterceptions(
 
 function renderChains(interception: Interception): (readonly [string, readonly string[]])[] {
   const { sources, destinations, verdict } = chainsOf(interception.mark);
-  const select = (option: string, networks: readonly Cidr[], target: string): readonly string[] =>
+  const renderNetworkRules = (option: string, networks: readonly Cidr[], target: string): readonly string[] =>
     networks.map(
       (network) => `${network.prefixLength === 0 ? '' : `${option} ${formatCidr(network)} `}-j ${target}`,
     );
@@ -69,15 +75,15 @@ function renderChains(interception: Interception): (readonly [string, readonly s
     [
       sources,
       [
-        ...select('-s', interception.exemptSources, 'RETURN'),
-        ...select('-s', interception.sources, destinations),
+        ...renderNetworkRules('-s', interception.exemptSources, 'RETURN'),
+        ...renderNetworkRules('-s', interception.sources, destinations),
       ],
     ],
     [
       destinations,
       [
-        ...select('-d', interception.exemptDestinations, 'RETURN'),
-        ...select('-d', interception.destinations, verdict),
+        ...renderNetworkRules('-d', interception.exemptDestinations, 'RETURN'),
+        ...renderNetworkRules('-d', interception.destinations, verdict),
       ],
     ],
     [verdict, renderVerdict(interception)],
@@ -118,7 +124,7 @@ function renderVerdict({
     case 'Refuse':
       return [
         ...leaveToRouting,
-        ...newPackets.flatMap((match) => [`${match} -j MARK ${set(refusedMark)}`, `${match} -j ACCEPT`]),
+        ...newPackets.flatMap((match) => [`${match} -j MARK ${set(noCacheMark)}`, `${match} -j ACCEPT`]),
         ...markForIpvs,
       ];
     case 'Route':
@@ -129,7 +135,7 @@ function renderVerdict({
 /** The inverse of `renderInterceptions`. It is lenient, because the caller renders the result again and compares. */
 export function readInterceptions(mangle: RuleTable | undefined, family: IpFamily): readonly Interception[] {
   const rulesOf = (chain: string): readonly string[] => mangle?.chains.get(chain) ?? [];
-  const selected = (chain: string, target: string): readonly Cidr[] =>
+  const networksJumpingTo = (chain: string, target: string): readonly Cidr[] =>
     rulesOf(chain)
       .filter((rule) => rule.endsWith(`-j ${target}`))
       .map((rule) => tryParseCidr(rule.split(' ')[1] ?? '') ?? allAddresses[family]);
@@ -147,10 +153,10 @@ export function readInterceptions(mangle: RuleTable | undefined, family: IpFamil
       family,
       mark,
       ports: rules.flatMap(readPorts),
-      sources: selected(sources, destinations),
-      destinations: selected(destinations, verdict),
-      exemptSources: selected(sources, 'RETURN'),
-      exemptDestinations: selected(destinations, 'RETURN'),
+      sources: networksJumpingTo(sources, destinations),
+      destinations: networksJumpingTo(destinations, verdict),
+      exemptSources: networksJumpingTo(sources, 'RETURN'),
+      exemptDestinations: networksJumpingTo(destinations, 'RETURN'),
       action,
     };
   });

@@ -18,7 +18,7 @@ import {
 } from '../firewall/foreign-tables.ts';
 import { canAdmit } from '../firewall/host-firewall.ts';
 import type { ExtraJumpPlaces } from './chain-parts.ts';
-import { guardJump, isExtraJump, isLastJump, openJump } from './extra-jumps.ts';
+import { guardJump, isExtraJump, isEndOfChainJump, openJump } from './extra-jumps.ts';
 import { proxyBypassJump } from './proxy-firewall.ts';
 
 interface JumpPlaces extends Pick<ExtraJumpPlaces, 'earlyAcceptPosition' | 'openings'> {
@@ -33,7 +33,7 @@ interface JumpPlaces extends Pick<ExtraJumpPlaces, 'earlyAcceptPosition' | 'open
 }
 
 /** Calico and kube-router move their rules back to the top of a chain, so no jump of ours moves ahead of them. */
-const staysFirst = (rule: ForeignRule): boolean =>
+const isPinnedToTop = (rule: ForeignRule): boolean =>
   isCalicoRule(rule) || (rule.target.startsWith('KUBE-ROUTER-') && isClusterRule(rule));
 /** Extra jumps are the copies of our jumps at openings, and the early jumps to LVS-GUARD (extra-jumps.ts). */
 const withoutExtraJumps = (rules: readonly ForeignRule[]): readonly ForeignRule[] =>
@@ -46,8 +46,14 @@ export function findJumpPlaces(filter: ForeignTable): JumpPlaces {
   const finalDenyPositions = new Map<string, number>();
   const openings: ExtraJumpPlaces['openings'][number][] = [];
   for (const [root, firewall] of Object.entries(firewalls)) {
-    for (const { place, scope, withheld } of firewall.openings)
-      openings.push({ root, chain: place.chain, position: positionOf(place), scope, withheld });
+    for (const { nextRule, scopeMatches, withheld } of firewall.openings)
+      openings.push({
+        root,
+        chain: nextRule.chain,
+        position: positionOf(nextRule),
+        scope: scopeMatches,
+        withheld,
+      });
     const [finalDeny] = firewall.finalDeny?.path ?? [];
     if (finalDeny === undefined) continue;
     finalDenyPositions.set(root, positionOf(finalDeny));
@@ -55,7 +61,9 @@ export function findJumpPlaces(filter: ForeignTable): JumpPlaces {
     // are repeated before it, as for any other catch-all.
     if (
       root === 'INPUT' &&
-      withoutExtraJumps(rulesOf(filter, root).slice(finalDeny.index)).some(({ text }) => isLastJump(text))
+      withoutExtraJumps(rulesOf(filter, root).slice(finalDeny.index)).some(({ text }) =>
+        isEndOfChainJump(text),
+      )
     )
       openings.push({ root, chain: root, position: positionOf(finalDeny), scope: '', withheld: [] });
   }
@@ -69,31 +77,31 @@ export function findJumpPlaces(filter: ForeignTable): JumpPlaces {
     ),
   );
   const earlyAcceptIndex = rulesBeforeGuard.findIndex(
-    (rule) => rule.text === openJump || (!staysFirst(rule) && canAdmit(rule, filter)),
+    (rule) => rule.text === openJump || (!isPinnedToTop(rule) && canAdmit(rule, filter)),
   );
   return {
     inputFirewall: firewalls.INPUT,
     finalDenyPositions,
     openings,
     misplaced: listMisplaced(filter, firewalls.INPUT),
-    isBehindPodNetwork: rulesBeforeGuard.some((rule) => staysFirst(rule) && canAdmit(rule, filter)),
+    isBehindPodNetwork: rulesBeforeGuard.some((rule) => isPinnedToTop(rule) && canAdmit(rule, filter)),
     earlyAcceptPosition: earlyAcceptIndex < 0 ? undefined : earlyAcceptIndex + 1,
   };
 }
 
 /**
- * Lists our jumps in INPUT that must move. Clients must meet every foreign denial before LVS-OPEN accepts them, and
- * kube-proxy's firewall only afterwards. If that firewall comes earlier, the jump to our chain that bypasses it is
- * listed, because rewriting that jump moves kube-proxy's jumps to the end.
+ * Lists our jumps in INPUT that must move. The jump to LVS-OPEN must follow every foreign denial. kube-proxy's firewall
+ * is the exception, and must follow LVS-OPEN. If it comes earlier, `proxyBypassJump` is listed, the jump to our chain
+ * that bypasses that firewall, because rewriting it moves kube-proxy's jumps to the end.
  */
 function listMisplaced(filter: ForeignTable, { reachable, finalDeny }: Firewall): readonly string[] {
   const rules = rulesOf(filter, 'INPUT');
   const openIndex = rules.findIndex(({ text }) => text === openJump);
-  const skipped = rules
+  const rulesAfterOpenJump = rules
     .slice(openIndex + 1, finalDeny?.path[0]?.index)
     .filter((rule) => !isIgnoredForPlacement(rule));
   const skipsDenial =
-    listReachableRules(skipped, filter).some(isDenial) ||
+    listReachableRules(rulesAfterOpenJump, filter).some(isDenial) ||
     reachable.some(
       ({ verdict, path }) =>
         (verdict === 'Deny' || verdict === 'Unknown') && (path[0]?.index ?? 0) > openIndex,
@@ -110,7 +118,7 @@ function listMisplaced(filter: ForeignTable, { reachable, finalDeny }: Firewall)
  */
 export function findFirstJumpPositions(filter: ForeignTable): ReadonlyMap<string, number> {
   const firstPositions = ['FORWARD', 'OUTPUT'].map((chain) => {
-    const isPinnedByIndex = withoutExtraJumps(rulesOf(filter, chain)).map(staysFirst);
+    const isPinnedByIndex = withoutExtraJumps(rulesOf(filter, chain)).map(isPinnedToTop);
     return [chain, [...isPinnedByIndex, false].indexOf(false) + 1] as const;
   });
   return new Map(firstPositions.filter(([, position]) => position > 1));

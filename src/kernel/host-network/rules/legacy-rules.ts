@@ -1,16 +1,17 @@
-import { formatMark, legacyMarks, legacyVrrpRelayMarks, vrrpRelayMarks, serviceMarks } from '../marks.ts';
+import { formatMark, legacyMarkRange, legacyVrrpRelayMarks, vrrpRelayMarks, serviceMarks } from '../marks.ts';
 import { mapRules, mapTables, type RuleTables } from './chain-parts.ts';
 import { isNotRelayed } from './vrrp-relay-rules.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 /**
- * Pairs of a text in the rules of version 0.1.0 and its current form. Most differ in their packet marks, such as those
- * that relay a packet `onward`, serve it `here`, or reset it as `lost`. The order matters, because the first pattern
- * contains a mark that a later pair replaces.
+ * Pairs of a text in the rules of version 0.1.0 and its current form. Most differ in their packet marks. The relay has
+ * three: `onward` routes a packet to the next director, `here` delivers it to this host's IPVS, and `lost` means that
+ * no director knows the connection. The order matters, because the first pattern contains a mark that a later pair
+ * replaces.
  */
 const replacements: readonly (readonly [string, string])[] = [
   [`-m connmark ! --mark ${formatMark(legacyVrrpRelayMarks.onward)}`, isNotRelayed],
-  [`${legacyMarks} -j LVS-PROBES`, `${serviceMarks} -j LVS-PROBES`],
+  [`${legacyMarkRange} -j LVS-PROBES`, `${serviceMarks} -j LVS-PROBES`],
   ...['-p icmp -m icmp --icmp-type 3/3', '-p ipv6-icmp -m icmp6 --icmpv6-type 1/4'].map(
     (match) => [`${match} -m conntrack ! --ctstatus`, '-m conntrack ! --ctstatus'] as const,
   ),

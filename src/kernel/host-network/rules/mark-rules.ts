@@ -1,4 +1,4 @@
-import { formatMark, isLegacyMark, legacyMarks, serviceMarks } from '../marks.ts';
+import { formatMark, isLegacyMark, legacyMarkRange, serviceMarks } from '../marks.ts';
 import {
   renderPortRules,
   undefinedIfEmpty,
@@ -29,7 +29,7 @@ export const markTree: AddressDispatch = {
       ),
       ...new Set(
         marked.map(
-          ({ mark = 0 }) => `-m mark --mark ${isLegacyMark(mark) ? legacyMarks : serviceMarks} -j ACCEPT`,
+          ({ mark = 0 }) => `-m mark --mark ${isLegacyMark(mark) ? legacyMarkRange : serviceMarks} -j ACCEPT`,
         ),
       ),
     ]);

@@ -8,7 +8,7 @@
  * - `mark` has no safe form. A rule that would catch all traffic without its mark jumps to a chain that tests the mark
  *   again, negated, and returns. If both matches are lost, that chain returns every packet.
  */
-import { mapRules, mapTables, nameChain, type RuleTable, type RuleTables } from './chain-parts.ts';
+import { mapRules, mapTables, nameChainByDigest, type RuleTable, type RuleTables } from './chain-parts.ts';
 
 const noReservedOption = '! --tcp-option 255 ';
 /**
@@ -16,7 +16,10 @@ const noReservedOption = '! --tcp-option 255 ';
  * attacker could get past that rule by adding option 255.
  */
 const tcpMatch = /-m tcp (?!--tcp-flags SYN SYN -j DROP)(?:--[sd]port \S+ )*/;
-/** The chains that test a mark again. They reuse a name that earlier releases know, so that a rollback removes them. */
+/**
+ * The names of the chains that test a mark again. Their prefix is one that earlier releases know, so that a rollback
+ * removes these chains.
+ */
 const recheckPattern = /LVS-JUDGE-\d{9}$/;
 /**
  * Like the built-in chains, these chains of ours also see packets that are for no VIP. So a rule in them that lost its
@@ -36,7 +39,7 @@ export function toPortableTable(table: RuleTable): RuleTable {
     const [, protocol = '', mark, target] = /^(-p tcp )?-m mark (--mark \S+) (-j .*)/.exec(rule) ?? [];
     if (mark === undefined || (table.chains.has(chain) && !entryChains.has(chain)))
       return toPortableRule(rule);
-    const name = `LVS-JUDGE-${nameChain('', rule).slice(-9)}`;
+    const name = `LVS-JUDGE-${nameChainByDigest('', rule).slice(-9)}`;
     rechecks.set(name, [`-m mark ! ${mark} -j RETURN`, `${protocol}${target}`]);
     return `${protocol}-m mark ${mark} -j ${name}`;
   });
@@ -44,7 +47,7 @@ export function toPortableTable(table: RuleTable): RuleTable {
 }
 
 /** The inverse of `toPortableTable`. It gives the rules as they are rendered, and as version 0.4.0 wrote them. */
-export function toPlainTables(tables: RuleTables): RuleTables {
+export function fromPortableTables(tables: RuleTables): RuleTables {
   return mapTables(tables, (table) => {
     const chains = new Map([...table.chains].filter(([name]) => !recheckPattern.test(name)));
     return mapRules({ ...table, chains }, (rule) => {

@@ -19,9 +19,9 @@ const mark = formatMark(ownClientMark);
 
 /**
  * Lets programs on a backup director reach a real server on the same host through a VIP, on the ports in `servedHere`.
- * IPVS keeps the route of a packet that it sends to a local address (__ip_vs_get_out_rt), and without the VIP that
- * route leads out of the uplink. The mark routes the packet to this host instead. If IPVS chooses another server, the
- * packet passes OUTPUT again, and loses the mark.
+ * IPVS does not route a packet again when it sends it to a local address (__ip_vs_get_out_rt). A backup lacks the VIP,
+ * so the packet's route leads out of the uplink. The mark routes the packet to this host instead. If IPVS chooses
+ * another server, the packet passes OUTPUT again, and loses the mark.
  */
 export const ownClientTree: AddressDispatch = {
   table: 'mangle',

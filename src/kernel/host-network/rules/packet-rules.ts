@@ -60,8 +60,9 @@ export function normalizePacketRules(rules: PacketRules): PacketRules {
 
 /**
  * Replaces the host-wide rules, and those of some addresses. Returns the same normal form if nothing changes.
- * @param edits must have all addresses if `host.acceptIn` is new, because their normal form depends on it. That field
- * lists the built-in chains in which rules of other programs (foreign rules) deny or redirect packets.
+ * @param host its `acceptIn` lists the built-in chains in which rules of other programs (foreign rules) deny or
+ * redirect packets
+ * @param edits must have all addresses if `host.acceptIn` has changed, because their normal form depends on it
  */
 export function editPacketRules(
   rules: PacketRules,
@@ -72,7 +73,7 @@ export function editPacketRules(
 }
 
 /** Replaces some host-wide fields. Unlike `{ ...rules, ...fields }`, it does not build the lazy lists. */
-export function withHostWide(rules: PacketRules, fields: Omit<HostWideRules, 'acceptIn'>): PacketRules {
+export function withHostWideRules(rules: PacketRules, fields: Omit<HostWideRules, 'acceptIn'>): PacketRules {
   return editPacketRules(rules, { ...indexRules(rules).host, ...fields }, new Map());
 }
 
@@ -80,7 +81,7 @@ export function rulesOfVip(rules: PacketRules | undefined, vip: IpAddress): Addr
   return (rules && valueAt(indexRules(rules).byAddress, vip)) ?? noAddressRules;
 }
 
-/** Whether the rules keep any clients from a port of a VIP. */
+/** Whether the rules limit a port of a VIP to some client networks. */
 export function hasSourceRanges(
   rules: PacketRules | undefined,
   { vip, protocol, port }: Omit<PortSpan, 'endPort'>,
@@ -94,7 +95,7 @@ export function hasSourceRanges(
 /** Whether any address has the trait. */
 export function hasTrait(rules: PacketRules, trait: AddressTrait, family?: IpFamily): boolean {
   const { traits } = indexRules(rules);
-  return family === undefined ? isCounted(traits, trait) : traits.has(`${family} ${trait}`);
+  return family === undefined ? hasTraitInAnyFamily(traits, trait) : traits.has(`${family} ${trait}`);
 }
 
 /** Whether both sets of rules treat every packet alike. */
@@ -139,7 +140,7 @@ function enablesConntrack(
   );
 }
 
-function isCounted(traits: TraitCounts, trait: AddressTrait): boolean {
+function hasTraitInAnyFamily(traits: TraitCounts, trait: AddressTrait): boolean {
   return families.some((family) => traits.has(`${family} ${trait}`));
 }
 
@@ -169,17 +170,17 @@ function editIndex(
   }
   const host = normalizeHostWide(hostWide, traits);
   if (byAddress === before.byAddress && isEqualJson(host, before.host)) return before;
-  const index = { host, byAddress, traits, normal: joinLazily(host, byAddress, traits) };
+  const index = { host, byAddress, traits, normal: toLazyPacketRules(host, byAddress, traits) };
   indexes.set(index.normal, index);
   return index;
 }
 
-function joinLazily(
+function toLazyPacketRules(
   host: HostWideRules,
   byAddress: AddressMap<AddressRules>,
   traits: TraitCounts,
 ): PacketRules {
-  const names = addressListNames.filter((list) => isCounted(traits, list));
+  const names = addressListNames.filter((list) => hasTraitInAnyFamily(traits, list));
   return withLazyLists(host, () => listLeaves(byAddress).map(({ value }) => value), names);
 }
 
@@ -210,14 +211,18 @@ const traitsByChain: Readonly<Record<HostChainName, readonly AddressTrait[]>> = 
 };
 
 /**
- * Sorts the fields, and omits those that no address needs. `passing` and `ring` describe the relay between directors,
- * for VRRP and for routed VIPs. `direct` ports have only DR and TUN servers, and `directTracking` says which of their
- * packets get the conntrack state NEW. `interceptions` are the services for whole networks. The messages of
- * `untrackedPeers` bypass conntrack. With `leavesFirewall`, we do not open the host's firewall, and `hasNodePaths` says
- * that directors reach each other's pods past IPVS.
+ * Sorts the fields, and omits those that no address needs. The less obvious fields:
+ * - `passing` and `ring`: the relay between directors, for VRRP and for routed VIPs.
+ * - `directTracking`: which packets of `direct` ports get the conntrack state NEW. Such ports have only DR and TUN
+ *   servers.
+ * - `interceptions`: the services for whole networks.
+ * - `untrackedPeers`: the directors whose messages bypass conntrack.
+ * - `leavesFirewall`: we do not open the host's firewall.
+ * - `hasNodePaths`: directors reach each other's pods past IPVS.
+ * - `hasLegacyMarks`: the rules in the kernel have the firewall marks of version 0.1.0.
  */
 function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideRules {
-  const hasVips = isCounted(traits, 'vips');
+  const hasVips = hasTraitInAnyFamily(traits, 'vips');
   const interceptionsOf = (family: IpFamily) =>
     rules.interceptions?.filter((interception) => interception.family === family) ?? [];
   const interceptions = families.flatMap(interceptionsOf);
@@ -232,7 +237,7 @@ function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideR
       .map((name) => `${family} ${name}` as const)
       .filter((chain) => rules.acceptIn?.includes(chain) === true),
   );
-  const hasDirect = isCounted(traits, 'direct');
+  const hasDirect = hasTraitInAnyFamily(traits, 'direct');
   const { directTracking = hasDirect ? 'None' : undefined } = rules;
   const uplinks =
     hasDirect || acceptIn.some((chain) => chain.endsWith('PREROUTING'))
@@ -240,7 +245,7 @@ function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideR
       : [];
   const { passing: vrrpRelay, ring } = rules;
   const hasVrrpRelay =
-    vrrpRelay !== undefined && vrrpRelay.directors.length > 0 && isCounted(traits, 'relayed');
+    vrrpRelay !== undefined && vrrpRelay.directors.length > 0 && hasTraitInAnyFamily(traits, 'relayed');
   const peers = isServing ? sortAddresses(rules.peers) : [];
   const syncSources = isServing ? sortAddresses(rules.syncSources) : [];
   const untrackedPeers = sortAddresses(rules.untrackedPeers).filter((ip) =>
@@ -251,7 +256,7 @@ function normalizeHostWide(rules: HostWideRules, traits: TraitCounts): HostWideR
     ...(untrackedPeers.length > 0 && { untrackedPeers }),
     ...(syncSources.length > 0 && { syncSources }),
     ...(hasVrrpRelay && { passing: normalizeVrrpRelay(vrrpRelay) }),
-    ...(ring !== undefined && isCounted(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
+    ...(ring !== undefined && hasTraitInAnyFamily(traits, 'routed') && { ring: normalizeRing(ring, traits) }),
     ...(acceptIn.length > 0 && { acceptIn }),
     ...(rules.leavesFirewall === true &&
       acceptIn.some((chain) => /INPUT|OUTPUT/.test(chain)) && { leavesFirewall: true }),

@@ -1,10 +1,10 @@
 import { formatCidr, ipBits, ipFamily, type IpAddress } from '#base';
-import { maxInlineDirectors, nameChain, type Chains, type RuleTable } from './chain-parts.ts';
+import { maxInlineDirectors, nameChainByDigest, type Chains, type RuleTable } from './chain-parts.ts';
 import { syncGroup } from '../types.ts';
 import { iptablesChains } from '../own-chains.ts';
 
 export const peersChain = iptablesChains.peers.name;
-/** This chain reuses a name that release 0.2.0 knows, so that a rollback removes it. */
+/** The name of this chain is one that release 0.2.0 knows, with a number appended, so that a rollback removes it. */
 export const syncSourcesChain = iptablesChains.syncSources.name;
 const toPeersChain = iptablesChains.toPeers.name;
 
@@ -16,14 +16,15 @@ const toPeersChain = iptablesChains.toPeers.name;
 export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined {
   if (peers.length === 0) return undefined;
   // The range has two ports: one for the directors' own messages, and one for the kernel's sync daemon.
-  const isSync = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort}`;
+  const syncMatch = `-p udp -m udp --dport ${syncGroup.directorPort}:${syncGroup.kernelPort}`;
   // 112 is the IP protocol number of VRRP.
-  const matches = ['-p 112', isSync];
+  const matches = ['-p 112', syncMatch];
   const accept = (option: '-s' | '-d'): string[] =>
     peers.flatMap((ip) => matches.map((match) => `${option} ${formatHost(ip)} ${match} -j ACCEPT`));
   const toChains = (root: string, rules: readonly string[]): Chains => {
+    // A long list of peers gets a chain of its own, so that the packets of clients do not have to pass it.
     if (peers.length <= maxInlineDirectors) return new Map([[root, rules]]);
-    const peerListChain = nameChain(root, isSync);
+    const peerListChain = nameChainByDigest(root, syncMatch);
     return new Map([
       [root, matches.map((match) => `${match} -g ${peerListChain}`)],
       [peerListChain, rules],
@@ -35,7 +36,7 @@ export function renderPeers(peers: readonly IpAddress[]): RuleTable | undefined 
       ...toChains(peersChain, accept('-s')),
       ...toChains(toPeersChain, [
         ...accept('-d'),
-        ...(usesMulticastGroup ? [`-d ${formatHost(syncGroup.address)} ${isSync} -j ACCEPT`] : []),
+        ...(usesMulticastGroup ? [`-d ${formatHost(syncGroup.address)} ${syncMatch} -j ACCEPT`] : []),
       ]),
     ]),
     jumps: [

@@ -1,6 +1,6 @@
 import type { PacketRules, PortSpan } from '../types.ts';
 
-/** Returns the parts of the items that lie within the spans. */
+/** Returns the parts of the items that lie within the spans. A span is a range of ports of one VIP and protocol. */
 export function clipToSpans<Item extends PortSpan>(
   items: readonly Item[],
   spans: readonly PortSpan[] = [],
@@ -45,8 +45,8 @@ export function subtractSpans(spans: readonly PortSpan[], removed: readonly Port
 
 /**
  * Returns the ports on which connections are relayed to their former director after a VRRP failover: the TCP ports with
- * SNAT. `mixed` ports are left out, which have DR or TUN servers too or are on a node's address. So are the ports of
- * `routed` VIPs, which have a relay of their own.
+ * SNAT. Two kinds are left out. `mixed` ports also have DR or TUN servers, or are on a node's address. The ports of
+ * `routed` VIPs have a relay of their own.
  */
 export function relayedPorts({
   sourceNat,

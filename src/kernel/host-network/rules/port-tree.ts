@@ -1,7 +1,7 @@
 import { splitIntoChunks, type IpAddress } from '#base';
-import { fanOut } from './address-map.ts';
+import { dispatchTreeFanOut } from './address-map.ts';
 import {
-  nameChain,
+  nameChainByDigest,
   portLists,
   readPorts,
   type Chains,
@@ -28,10 +28,10 @@ interface PortRule {
 
 /** Reads the protocol and the ports that a rule of ours matches. */
 export function readPortRule(rule: string): PortRule {
-  const [, protocol, list] =
+  const [, protocol, portList] =
     /(?:-p|--vproto) (\w+) .*?--(?:[ds]ports?|vport|ctorigdstport) (\S+)/.exec(rule) ?? [];
-  if (protocol === undefined || list === undefined) return { rule, protocol: undefined, ports: [] };
-  return { rule, protocol: protocolNames[protocol] ?? protocol, ports: readPorts(list) };
+  if (protocol === undefined || portList === undefined) return { rule, protocol: undefined, ports: [] };
+  return { rule, protocol: protocolNames[protocol] ?? protocol, ports: readPorts(portList) };
 }
 
 /**
@@ -46,19 +46,19 @@ export function splitByPort(
 ): { readonly rules: readonly string[]; readonly chains: Chains } {
   const chains = new Map<string, readonly string[]>();
   const split = (rules: readonly PortRule[], within: PortRange, path: string): readonly string[] => {
-    const lists = new Set(rules.map(({ ports }) => JSON.stringify(ports)));
-    if (lists.size <= maxPortLists || listFirstPorts(rules, within).length < 2)
+    const distinctPortLists = new Set(rules.map(({ ports }) => JSON.stringify(ports)));
+    if (distinctPortLists.size <= maxPortLists || listFirstPorts(rules, within).length < 2)
       return rules.map(({ rule }) => rule);
     const gotos = [...Map.groupBy(rules, ({ protocol }) => protocol)].flatMap(([protocol, protocolRules]) =>
       cutIntoRanges(listFirstPorts(protocolRules, within), within).map((range) => {
         const match = `-p ${protocol} ${portOptions[by]} ${portLists([range]).join()}`;
-        const matching = rules.filter(
+        const rulesInRange = rules.filter(
           (rule) =>
             rule.protocol === undefined ||
             (rule.protocol === protocol && rule.ports.some((ports) => overlap(ports, range))),
         );
-        const name = nameChain(root, path + match);
-        chains.set(name, split(matching, range, path + match));
+        const name = nameChainByDigest(root, path + match);
+        chains.set(name, split(rulesInRange, range, path + match));
         return `${match} -g ${name}`;
       }),
     );
@@ -80,10 +80,13 @@ function listFirstPorts(rules: readonly PortRule[], within: PortRange): readonly
   return [...new Set(ranges.map(({ port }) => Math.max(port, within.port)))].toSorted((a, b) => a - b);
 }
 
-/** Returns at most `fanOut` adjacent ranges, each of which contains about the same number of `starts`. */
+/**
+ * Returns adjacent ranges, each of which contains about the same number of the ports in `starts`. There are at most
+ * `dispatchTreeFanOut`, the number of branches of a chain in the tree.
+ */
 function cutIntoRanges(starts: readonly number[], { endPort }: PortRange): readonly PortRange[] {
-  const firsts = splitIntoChunks(starts, Math.ceil(starts.length / fanOut) || 1).flatMap((part) =>
-    part.slice(0, 1),
+  const firstPorts = splitIntoChunks(starts, Math.ceil(starts.length / dispatchTreeFanOut) || 1).flatMap(
+    (part) => part.slice(0, 1),
   );
-  return firsts.map((port, index) => ({ port, endPort: (firsts[index + 1] ?? endPort + 1) - 1 }));
+  return firstPorts.map((port, index) => ({ port, endPort: (firstPorts[index + 1] ?? endPort + 1) - 1 }));
 }

@@ -1,4 +1,4 @@
-import { kubeProxyCalls } from '../firewall/foreign-tables.ts';
+import { kubeProxyJumpTargets } from '../firewall/foreign-tables.ts';
 import { nodePathDevices } from '../types.ts';
 import {
   matchPorts,
@@ -25,9 +25,10 @@ export const proxyBypassChain = iptablesChains.proxyBypass.name;
 export const proxyBypassJump = `-m conntrack --ctstate NEW -j ${proxyBypassChain}`;
 
 /**
- * Returns the clients of the `acceptedFirst` ports to the next rule of INPUT, past kube-proxy's firewall, in a tree of
- * chains that branches by VIP. It applies the source ranges itself, because another program's rule may accept a client
- * before our chain LVS-GUARD applies them. A goto to LVS-GUARD would nest two such trees, which is deeper than
+ * A tree of chains that branches by VIP. It returns the clients of the `acceptedFirst` ports to the next rule of INPUT,
+ * so that they skip kube-proxy's firewall.
+ * The tree enforces the source ranges itself, because another program's rule may accept a client before our chain
+ * LVS-GUARD enforces them. It cannot go to LVS-GUARD instead: that is a tree too, and two nested trees are deeper than
  * nf_tables allows. Nothing is rejected on an address that other programs use too (`sharedVips`).
  */
 export const proxyBypassTree: AddressDispatch = {
@@ -59,7 +60,7 @@ export function renderProxyBypass({ renderTreeRoot }: FamilyRules): RuleTable | 
  */
 export function callProxyFirewall(filter: RuleTable, { kubeProxyJumps }: RuleTable): RuleTable {
   if (kubeProxyJumps === undefined || !filter.chains.has(proxyBypassChain)) return filter;
-  const calls = kubeProxyCalls.filter((call) => kubeProxyJumps.some((rule) => rule.endsWith(call)));
+  const calls = kubeProxyJumpTargets.filter((call) => kubeProxyJumps.some((rule) => rule.endsWith(call)));
   const chains = new Map(filter.chains);
   for (const [name, rules] of filter.chains)
     if (name.startsWith(proxyBypassChain)) chains.set(name, [...rules, ...calls]);

@@ -9,8 +9,8 @@ import { toFormerLayout, withAllRefusalsQueued } from './former-layout.ts';
 import { ftpTree } from './ftp-rules.ts';
 import { translateLegacyRules, withoutUnusedQueueJumps } from './legacy-rules.ts';
 import { markTree } from './mark-rules.ts';
-import { toPlainTables } from './older-iptables.ts';
-import { normalizePacketRules, withHostWide } from './packet-rules.ts';
+import { fromPortableTables } from './older-iptables.ts';
+import { normalizePacketRules, withHostWideRules } from './packet-rules.ts';
 import {
   natReplyTree,
   addressTrees,
@@ -74,13 +74,16 @@ export function readRuleTables(
 ): PacketRules | undefined {
   // The verification compares the plain form of the rules, without the workarounds for iptables 1.8.7. It also accepts
   // the rules as earlier releases wrote them.
-  const tables = { IPv4: toPlainTables(saved.IPv4), IPv6: toPlainTables(saved.IPv6) };
+  const tables = { IPv4: fromPortableTables(saved.IPv4), IPv6: fromPortableTables(saved.IPv6) };
   const read = (observed: Tables): PacketRules | undefined => {
-    const rules = normalizePacketRules({ ...readAddresses(observed), ...readHostWide(observed) });
+    const rules = normalizePacketRules({ ...readPerAddressRules(observed), ...readHostWide(observed) });
     const isVerified = families.every((family) => {
       const observedTables = withoutVrrpNotrack(observed[family]);
       const hasQueue = queuesResets ?? observedTables.get('filter')?.chains.has(resetQueueChain);
-      const rendered = withKubeProxyCalls(toPlainTables(render(rules, family, hasQueue)), observedTables);
+      const rendered = withKubeProxyCalls(
+        fromPortableTables(render(rules, family, hasQueue)),
+        observedTables,
+      );
       // Version 0.7.0 sent more resets of servers to NFQUEUE (`withAllRefusalsQueued`). `toFormerLayout` gives the
       // rules of version 0.6.0.
       if (
@@ -100,7 +103,7 @@ export function readRuleTables(
   const isLegacy = families.some((family) => !isSameRuleTables(tables[family], translated[family]));
   // Rules with the marks of version 0.1.0 are translated first.
   const legacy = isLegacy ? read(translated) : undefined;
-  return legacy === undefined ? read(tables) : withHostWide(legacy, { hasLegacyMarks: true });
+  return legacy === undefined ? read(tables) : withHostWideRules(legacy, { hasLegacyMarks: true });
 }
 
 /**
@@ -142,7 +145,7 @@ function readTree(tables: RuleTables, dispatch: AddressDispatch): AddressRuleLis
  * bypass kube-proxy's firewall, `answers` the reply ports of NAT servers, and `mixed` the SNAT ports that are not
  * relayed.
  */
-export function readAddresses(tables: Tables): AddressRules {
+export function readPerAddressRules(tables: Tables): AddressRules {
   const leavesOf = (dispatch: AddressDispatch): AddressRuleLists =>
     families.flatMap((family) => readTree(tables[family], dispatch));
   const [guardRules, sourceNatRules] = [leavesOf(guardTree), leavesOf(sourceNatTree)];

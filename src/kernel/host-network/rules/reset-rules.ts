@@ -20,7 +20,7 @@ import {
  */
 export const queueNumbers = { answers: 0x4c56, refusals: 0x4c57 } as const;
 
-export function toQueue(name: keyof typeof queueNumbers): string {
+export function formatQueueTarget(name: keyof typeof queueNumbers): string {
   return `-j NFQUEUE --queue-num ${queueNumbers[name]} --queue-bypass`;
 }
 
@@ -39,16 +39,16 @@ export const refusalTree: AddressDispatch = {
     undefinedIfEmpty(
       portLists(refusals).map(
         (ports) =>
-          `-p tcp -m multiport --sports ${ports} ${queuesResets ? toQueue('refusals') : '-j RETURN'}`,
+          `-p tcp -m multiport --sports ${ports} ${queuesResets ? formatQueueTarget('refusals') : '-j RETURN'}`,
       ),
     ),
 };
 
 /**
- * Lets a refusal pass if the host only routes its connection, such as one from an L7 switch to a pod. That client would
- * repeat the SYN to the same server, instead of trying another at once. Connections of IPVS are told from routed ones
- * by their state: SNAT, or INVALID for NAT without SNAT while `net.ipv4.vs.conntrack` is 0. No other match tells them
- * apart.
+ * Lets a refusal pass unqueued if the host only routes its connection, such as one from an L7 switch to a pod. If that
+ * reset were dropped, the client would repeat its SYN to the same server, instead of trying another at once. Only the
+ * conntrack state tells the connections of IPVS from routed ones. It is SNAT, or INVALID for NAT without SNAT while
+ * `net.ipv4.vs.conntrack` is 0.
  */
 export const passRoutedRule = '-m conntrack ! --ctstate INVALID,SNAT -j RETURN';
 
@@ -78,13 +78,13 @@ export function renderForwardedResets(rules: FamilyRules): RuleTable | undefined
   // otherwise every TCP port without SNAT counts.
   const hasNatWithoutSnat = anyAddressHas(hasForeignRules.PREROUTING ? 'plainNat' : 'tcpWithoutSourceNat');
   const preamble = [
-    `-p tcp -m tcp --tcp-flags ACK NONE ${toQueue('answers')}`,
+    `-p tcp -m tcp --tcp-flags ACK NONE ${formatQueueTarget('answers')}`,
     ...(usesConntrack ? skipQueueRules : []),
     ...(anyAddressHas('sourceNat') && !hasNatWithoutSnat ? [passRoutedRule] : []),
   ];
   return (
     renderTreeRoot(refusalTree, jump('RST RST'), preamble) ?? {
-      chains: new Map([[root, [toQueue('answers')]]]),
+      chains: new Map([[root, [formatQueueTarget('answers')]]]),
       jumps: jump('RST,ACK RST'),
     }
   );

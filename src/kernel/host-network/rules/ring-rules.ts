@@ -20,7 +20,7 @@ import {
 import { formatHost } from './peer-rules.ts';
 import {
   firstRelayTtl,
-  listTransitions,
+  listRingTransitions,
   ringStages,
   type RingRuleTerms,
   type RingSet,
@@ -51,9 +51,9 @@ export function nameRingSet(set: RingSet, family: IpFamily): string {
   return `lvs-${set}${family.slice(-1)}`;
 }
 
-// `classify` looks a connection up. `open` and `known` update its sets, for an ordinary packet of an open connection
-// and for any other packet that stays here. `unwrap` checks the packets from the tunnel between directors. These chains
-// reuse names that earlier releases know, so that a rollback removes them.
+// The chains of the ring. `classify` looks a connection up. `open` updates the sets for an ordinary packet of an open
+// connection, and `known` does so for any other packet that stays here. `unwrap` checks the packets from the tunnel
+// between directors. These chains reuse names that earlier releases know, so that a rollback removes them.
 const chains = {
   classify: iptablesChains.ringClassify.name,
   open: iptablesChains.ringOpen.name,
@@ -132,12 +132,13 @@ export function renderRing(rules: FamilyRules): Partial<Record<TableName, RuleTa
   // reports no missing rules meanwhile.
   if (ring === undefined)
     return { raw: mergeTables(tree, { chains: new Map([[chains.classify, []]]), jumps: [] }) };
-  // A host that does not forward this family relays a copy of the packet (TEE), which leaves through OUTPUT.
-  const exit = ring.copies.includes(family) ? 'OUTPUT' : 'FORWARD';
+  // `copies` lists the families that this host does not forward. For those it relays a copy of the packet (TEE), which
+  // leaves through OUTPUT.
+  const exitChain = ring.copies.includes(family) ? 'OUTPUT' : 'FORWARD';
   return {
     raw: [tree, unwrap, { chains: renderClassifying(ring, family), jumps: [] }].reduce(mergeTables),
     mangle: renderSending(ring, family),
-    filter: mergeTables(members, renderAccepting(exit, [hasRingRelayMark])),
+    filter: mergeTables(members, renderAccepting(exitChain, [hasRingRelayMark])),
   };
 }
 
@@ -152,7 +153,7 @@ function renderClassifying(ring: Ring, family: IpFamily): Chains {
     const comment = `idle ${ring.idleSeconds} fin ${ring.finSeconds}${ring.isJoining ? ' joining' : ''}`;
     return new Map([[chains.classify, [`-m comment --comment "${comment}" ${toNftables}`]]]);
   }
-  const transitions = listTransitions(ring, makeIptablesTerms(family));
+  const transitions = listRingTransitions(ring, makeIptablesTerms(family));
   return new Map(
     ringStages.map((stage) => {
       const rules = transitions[stage].map((row) => row.join(' '));
@@ -266,12 +267,12 @@ function renderTunnelInput(hasPorts: boolean): RuleTable {
 /** Reads the ring back from our iptables rules, so that a restarted director continues with it. */
 export function readRing(tables: Readonly<Record<IpFamily, RuleTables>>): Ring | undefined {
   const familyTables = [tables.IPv4, tables.IPv6];
-  const rulesOf = (table: TableName, chain: string, among = familyTables): readonly string[] =>
-    among.flatMap((tablesOfFamily) => tablesOfFamily.get(table)?.chains.get(chain) ?? []);
-  const record = readSetSettings((stage) => rulesOf('raw', chains[stage]));
-  if (record === undefined) return undefined;
+  const rulesOf = (table: TableName, chain: string, searchedTables = familyTables): readonly string[] =>
+    searchedTables.flatMap((tablesOfFamily) => tablesOfFamily.get(table)?.chains.get(chain) ?? []);
+  const setSettings = readSetSettings((stage) => rulesOf('raw', chains[stage]));
+  if (setSettings === undefined) return undefined;
   return {
-    ...record,
+    ...setSettings,
     devices: familyTables
       .flatMap((tablesOfFamily) => tablesOfFamily.get('raw')?.jumps ?? [])
       .flatMap(({ rule }) => /^-i (\S+) .* -j LVS-PASS$/.exec(rule)?.[1] ?? []),

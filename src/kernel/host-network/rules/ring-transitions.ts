@@ -53,6 +53,7 @@ export interface RingRuleTerms<Term> {
   readonly goto: (stage: RingStage) => Term;
   readonly untrack: Term;
   readonly markForRelay: Term;
+  /** Leaves these rules, so that the packet goes on to this host's IPVS. */
   readonly deliver: Term;
   readonly drop: Term;
 }
@@ -71,7 +72,7 @@ export const firstRelayTtl = (members: Ring['members']): number => lastTtl + 2 *
  * @param isPassive whether the rules only record connections, because other rules have already decided that the packet
  * stays on this director
  */
-export function listTransitions<Term>(
+export function listRingTransitions<Term>(
   { members, idleSeconds, finSeconds, isJoining }: Ring,
   terms: RingRuleTerms<Term>,
   isPassive = false,
@@ -101,7 +102,7 @@ export function listTransitions<Term>(
   ];
   // While the director is joining the ring, it may not know all members yet, so it drops the packets that it would have
   // to relay.
-  const stay = isJoining && !isPassive ? [[drop]] : deliverUnknown();
+  const rulesWithoutRelay = isJoining && !isPassive ? [[drop]] : deliverUnknown();
   return {
     classify: [
       [hash],
@@ -113,7 +114,7 @@ export function listTransitions<Term>(
       [isIn('closing'), goto('known')],
       [...isSecondLap, isIn('closed'), goto('known')],
       [isIn('stray'), goto('known')],
-      ...(isRelaying ? relay : stay),
+      ...(isRelaying ? relay : rulesWithoutRelay),
     ],
     open: [
       [add('open', idleSeconds)],

@@ -28,7 +28,7 @@ import {
   renderVrrpRelay,
   resetLostRule,
 } from './vrrp-relay-rules.ts';
-import { refusalTree, renderForwardedResets, toQueue } from './reset-rules.ts';
+import { refusalTree, renderForwardedResets, formatQueueTarget } from './reset-rules.ts';
 import { renderRing, ringTree } from './ring-rules.ts';
 import { markTree, renderMarks } from './mark-rules.ts';
 import { ownClientTree, ownRangeTree, remoteClientTree, renderOwnClients } from './own-client-rules.ts';
@@ -66,7 +66,8 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
   const { family, host, hasForeignRules, renderTreeRoot, isTreeInUse } = rules;
   const ofFamily = (ips: readonly IpAddress[] = []) => ips.filter((ip) => ipFamily(ip) === family);
   const intercepts = renderInterceptions(host.interceptions, family);
-  const direct = renderDirectTracking(isTreeInUse(guardTree) ? host.directTracking : undefined);
+  const directServerTracking = renderDirectTracking(isTreeInUse(guardTree) ? host.directTracking : undefined);
+  // The ring is the directors that relay packets of routed VIPs to each other.
   const ring = renderRing(rules);
   // This host's own clients of a service on another director's node address get another source port.
   const remoteClients = renderTreeRoot(remoteClientTree, [
@@ -96,12 +97,16 @@ export function renderFixedChains(rules: FamilyRules): Readonly<Record<TableName
       intercepts.mangle,
       ring.mangle,
     ].reduce(mergeTables),
-    nat: [remoteClients, renderSourceNat(rules), renderDnatBypass(rules), direct.nat, intercepts.nat].reduce(
-      mergeTables,
-    ),
+    nat: [
+      remoteClients,
+      renderSourceNat(rules),
+      renderDnatBypass(rules),
+      directServerTracking.nat,
+      intercepts.nat,
+    ].reduce(mergeTables),
     raw: [
       renderUntracked(rules),
-      direct.raw,
+      directServerTracking.raw,
       renderAbsentVips(rules),
       renderDroppedResets(rules),
       renderTransit(rules),
@@ -191,7 +196,10 @@ const icmpErrors: Readonly<Record<IpFamily, string>> = {
   IPv6: '-p ipv6-icmp -m icmp6 --icmpv6-type 2',
 };
 
-/** Accepts packets for VIPs after LVS-GUARD and the foreign rules, so that explicitly denied clients stay blocked. */
+/**
+ * Opens the host's firewall for VIPs (chain LVS-OPEN). It accepts their packets after LVS-GUARD and the foreign rules,
+ * so that explicitly denied clients stay blocked.
+ */
 const openTree: AddressDispatch = {
   table: 'filter',
   root: iptablesChains.open.name,
@@ -286,15 +294,15 @@ export const untranslatedChain = iptablesChains.untranslated.name;
  * host's own clients are first checked against the source ranges (`ownRangeTree`).
  */
 function renderOpenOutput({ opensFirewall, renderTreeRoot }: FamilyRules): RuleTable {
-  const ownRanges = renderTreeRoot(ownRangeTree, []);
+  const ownClientRanges = renderTreeRoot(ownRangeTree, []);
   const toRanges = `-m addrtype --src-type LOCAL -m conntrack --ctstate NEW -j ${ownRangeTree.root}`;
   return {
     chains: new Map([
       [
         iptablesChains.sent.name,
-        [...(ownRanges === undefined ? [] : [toRanges]), ...(opensFirewall ? ['-j ACCEPT'] : [])],
+        [...(ownClientRanges === undefined ? [] : [toRanges]), ...(opensFirewall ? ['-j ACCEPT'] : [])],
       ],
-      ...(ownRanges?.chains ?? []),
+      ...(ownClientRanges?.chains ?? []),
     ]),
     jumps: [{ chain: 'OUTPUT', rule: '-m ipvs --ipvs -j LVS-SENT' }],
   };
@@ -304,7 +312,7 @@ function renderOpenOutput({ opensFirewall, renderTreeRoot }: FamilyRules): RuleT
  * Sends a packet to the NFQUEUE `answers`, which is for the host's own resets and ICMP errors. The resets with which
  * NAT servers refuse connections have another queue.
  */
-const toResetQueue = toQueue('answers');
+const toResetQueue = formatQueueTarget('answers');
 
 /**
  * Sends the host's own TCP resets and "port unreachable" errors for the ports of a service to NFQUEUE. The director
@@ -325,14 +333,14 @@ function renderResetQueue({
   renderTreeRoot,
 }: FamilyRules): RuleTable | undefined {
   const matches = [
-    ...(anyAddressHas('TCP') ? [isReset] : []),
+    ...(anyAddressHas('TCP') ? [tcpResetMatch] : []),
     ...(anyAddressHas('UDP') ? [portUnreachable[family]] : []),
   ];
   return renderTreeRoot(
     resetQueueTree,
     matches.map((match) => ({ chain: 'OUTPUT', rule: `${match} -j ${resetQueueChain}` })),
     [
-      ...(anyAddressHas('TCP') ? [passRejectionsRule] : []),
+      ...(anyAddressHas('TCP') ? [skipRejectResetsRule] : []),
       ...(usesConntrack ? ['-m conntrack ! --ctstatus CONFIRMED -j RETURN'] : []),
     ],
   );
@@ -341,9 +349,9 @@ function renderResetQueue({
 /**
  * Matches resets with and without ACK in one rule, because every packet that IPVS sends is tested against it in OUTPUT.
  */
-export const isReset = '-p tcp -m tcp --tcp-flags RST RST';
+export const tcpResetMatch = '-p tcp -m tcp --tcp-flags RST RST';
 /** Keeps the resets of REJECT rules out of the queue. They have ACK, and belong to no socket. */
-export const passRejectionsRule = '-p tcp -m tcp --tcp-flags ACK ACK -m owner ! --socket-exists -j RETURN';
+export const skipRejectResetsRule = '-p tcp -m tcp --tcp-flags ACK ACK -m owner ! --socket-exists -j RETURN';
 
 const portUnreachable: Readonly<Record<IpFamily, string>> = {
   IPv4: '-p icmp -m icmp --icmp-type 3/3',

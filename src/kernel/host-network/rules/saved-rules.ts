@@ -27,8 +27,7 @@ import { ownChainPattern } from '../own-chains.ts';
  * Parses the output of `iptables-save` and formats input for `iptables-restore --noflush`, for our chains only. The
  * rules of other programs (foreign rules) only decide where our jumps go. None of them is changed, except that
  * proxy-firewall.ts moves the jumps of kube-proxy. A jump of ours is *hidden* if it stands on the wrong side of a
- * foreign rule, and *bypassed* if the additional jumps that foreign rules make necessary (*extra jumps*) are not in
- * place.
+ * foreign rule. *Extra jumps* are the additional jumps that some foreign rules make necessary.
  */
 
 /**
@@ -43,7 +42,7 @@ export function findOwnRules(foreign: ForeignTables): RuleTables {
   const ownTables = new Map<TableName, RuleTable>();
   const hasEarlierDnat = hasEarlierForeignDnat(foreign);
   for (const name of tableNames) {
-    const { extras, ...found } = collectOwn(foreign[name]);
+    const { extras, ...found } = collectOwnRules(foreign[name]);
     const table =
       name === 'filter' ? { ...found, ...placeJumps(found.jumps, extras, foreign.filter) } : found;
     const { chains, jumps, ...places } = table;
@@ -59,7 +58,7 @@ export function findOwnRules(foreign: ForeignTables): RuleTables {
  * Collects our chains and jumps. The extra jumps are returned apart, in `extras`, together with their gates: the chains
  * that return some ports to the firewall (extra-jumps.ts).
  */
-function collectOwn(table: ForeignTable): RuleTable & { readonly extras: ExtraJumpPlaces['present'] } {
+function collectOwnRules(table: ForeignTable): RuleTable & { readonly extras: ExtraJumpPlaces['present'] } {
   const jumps: Jump[] = [];
   const extras: (Jump & { readonly position: number })[] = [];
   for (const [chain, rules] of table.chains) {
@@ -96,7 +95,7 @@ function placeJumps(
   const { inputFirewall, finalDenyPositions, misplaced, isBehindPodNetwork, ...places } =
     findJumpPlaces(filter);
   const extraJumpPlaces = { ...places, present };
-  const isBypassed = !areExtraJumpsInPlace(extraJumpPlaces, foundJumps);
+  const lacksExtraJumps = !areExtraJumpsInPlace(extraJumpPlaces, foundJumps);
   // A jump behind kube-proxy's firewall is on the wrong side (`isHidden`) only if a Service bypasses that firewall.
   // Otherwise it is merely noted (`isBehindProxy`).
   const behindProxyFlag = foundJumps.some(({ rule }) => rule === proxyBypassJump)
@@ -106,7 +105,7 @@ function placeJumps(
     if (jump.chain !== 'INPUT')
       return isBehindProxy(jump, filter) ? { ...jump, [behindProxyFlag]: true } : jump;
     if (misplaced.includes(jump.rule)) return { ...jump, isHidden: true };
-    return isBypassed ? { ...jump, isBypassed } : jump;
+    return lacksExtraJumps ? { ...jump, lacksExtraJumps } : jump;
   });
   const kubeProxyJumps = rulesOf(filter, 'INPUT').flatMap((rule) => (isKubeProxyJump(rule) ? rule.text : []));
   const firstJumpPositions = findFirstJumpPositions(filter);
@@ -115,7 +114,7 @@ function placeJumps(
     ...(firstJumpPositions.size > 0 && { firstJumpPositions }),
     ...(finalDenyPositions.size > 0 && { finalDenyPositions }),
     ...(kubeProxyJumps.length > 0 && { kubeProxyJumps }),
-    ...((isBypassed || present.jumps.length + places.openings.length > 0) && { extraJumpPlaces }),
+    ...((lacksExtraJumps || present.jumps.length + places.openings.length > 0) && { extraJumpPlaces }),
     ...((inputFirewall.dropsByPolicy || inputFirewall.clauses.some(({ verdict }) => verdict === 'Deny')) && {
       firewall: inputFirewall,
     }),
@@ -126,8 +125,8 @@ function placeJumps(
 /** Returns the tables as if our jumps in INPUT were in their right places, or undefined if they are. */
 export function ignoreMisplacedInputJumps(tables: RuleTables): RuleTables | undefined {
   const filter = tables.get('filter') ?? emptyTable;
-  const isMisplaced = ({ chain, isHidden, isBypassed }: Jump) =>
-    chain === 'INPUT' && (isHidden ?? isBypassed) === true;
+  const isMisplaced = ({ chain, isHidden, lacksExtraJumps }: Jump) =>
+    chain === 'INPUT' && (isHidden ?? lacksExtraJumps) === true;
   if (!filter.jumps.some(isMisplaced)) return undefined;
   const jumps = filter.jumps.map((jump) =>
     isMisplaced(jump) ? { chain: jump.chain, rule: jump.rule } : jump,
@@ -191,7 +190,7 @@ export function formatRestore(desired: RuleTables, observed: RuleTables): string
  * input changes the path of packets.
  */
 export function formatStagedRestores(desired: RuleTables, observed: RuleTables): readonly string[] {
-  const [added, stale] = [stageMissing(desired, observed), stageMissing(observed, desired)];
+  const [added, stale] = [stageMissingChains(desired, observed), stageMissingChains(observed, desired)];
   return [
     ...added.stages.map((stage) => formatRestore(stage, new Map())),
     formatRestore(stale.completed, added.completed),
@@ -202,7 +201,7 @@ export function formatStagedRestores(desired: RuleTables, observed: RuleTables):
 /**
  * If `others` lacks many chains of `tables`, splits those chains into stages. `completed` is `others` with them added.
  */
-function stageMissing(
+function stageMissingChains(
   tables: RuleTables,
   others: RuleTables,
 ): { stages: readonly RuleTables[]; completed: RuleTables } {
@@ -288,5 +287,5 @@ function isSameJump(a: Jump, b: Jump): boolean {
 }
 
 function formatJump(jump: Jump): string {
-  return `${jump.chain} ${jump.rule}${(jump.isHidden ?? jump.isBypassed) ? ' (hidden)' : ''}`;
+  return `${jump.chain} ${jump.rule}${(jump.isHidden ?? jump.lacksExtraJumps) ? ' (hidden)' : ''}`;
 }

@@ -21,7 +21,7 @@ const minSourcePorts = 1024;
 
 /**
  * Returns the unprivileged TCP ports that no service claims.
- * @param claims those of one VIP, in normal form
+ * @param claims the claims of one VIP, sorted by port
  */
 export function unclaimedPorts(claims: readonly VipClaim[]): readonly PortRange[] {
   const gaps: PortRange[] = [];
@@ -49,8 +49,8 @@ export function countSourcePorts(claims: readonly VipClaim[] = []): number {
 }
 
 /**
- * Matches a range of TCP ports. read-rules.ts takes a multiport match (`matchPorts`) for the ports of a service, and
- * ignores this form.
+ * Matches a range of TCP ports without `-m multiport`. read-rules.ts would take a multiport match (`matchPorts`) for
+ * the ports of a service, but it ignores this form.
  */
 export function matchTcpRange(option: '--dport' | '--sport', { port, endPort }: PortRange): string {
   return `-p tcp -m tcp ${option} ${port === endPort ? port : `${port}:${endPort}`}`;
@@ -72,9 +72,9 @@ export const sourceNatTree: AddressDispatch = {
       ? undefined
       : [
           ...sourceVips.flatMap((vip) => renderVipSource(vip, sourceNat, unclaimedPorts(claims))),
-          ...sourceNat.map(masquerade),
+          ...sourceNat.map(renderMasquerade),
           ...podSourceNat.flatMap((claim) =>
-            claim.sourceRanges.map((range) => `-s ${formatCidr(range)} ${masquerade(claim)}`),
+            claim.sourceRanges.map((range) => `-s ${formatCidr(range)} ${renderMasquerade(claim)}`),
           ),
           // `mixed` lists the SNAT ports whose connections are not relayed after a failover. Only the relay rules
           // depend on it, and those exist only once another director is known. These rules store the list, so that a
@@ -90,7 +90,7 @@ export function renderSourceNat({ renderTreeRoot }: FamilyRules): RuleTable | un
   ]);
 }
 
-function masquerade(span: PortSpan): string {
+function renderMasquerade(span: PortSpan): string {
   const protocol = span.port === span.endPort ? '' : `-p ${span.protocol.toLowerCase()} `;
   return `${protocol}${matchService(span)} -j MASQUERADE --random-fully`;
 }
@@ -109,10 +109,11 @@ function matchService({ protocol, port, endPort }: PortSpan): string {
 
 /**
  * Makes the VIP the source address, so that the server's replies follow the VIP to the next director after a failover.
- * Three kinds of packets are left to MASQUERADE instead. One is a packet from the middle of a connection, which could
- * otherwise get the port of another client's connection. The others come from clients on this host, or are SYNs that
- * another director has relayed (the mark `here`). Those are served even while the VIP is on another director, where
- * their replies would then go.
+ * Three kinds of packets are left to MASQUERADE instead:
+ * - Packets from the middle of a connection, which could otherwise get the port of another client's connection.
+ * - Packets of clients on this host.
+ * - SYNs that another director has relayed (the mark `here`).
+ * The last two are served even while the VIP is on another director, which would then get their replies.
  */
 function renderVipSource(
   vip: IpAddress,

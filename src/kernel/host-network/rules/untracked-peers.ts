@@ -24,22 +24,25 @@ export function withoutVrrpNotrack(tables: RuleTables): RuleTables {
 
 /**
  * Renders rules for the table `raw` that exempt connection sync and the other UDP messages of directors from conntrack.
- * Their entries never get the status ASSURED, so a full conntrack table evicts them first, and then has no room for new
- * ones. The chains of peer-rules.ts accept these packets without a state. VRRP stays tracked, and
- * `AdvertConntrackEntries` keeps its entries from being evicted.
+ * The conntrack entries of these messages would never get the status ASSURED, so a full table would evict them first,
+ * and then have no room for new ones. The chains of peer-rules.ts accept these packets without a conntrack state. VRRP
+ * stays tracked, and `AdvertConntrackEntries` keeps its entries from being evicted.
  * @param peers the other directors' addresses of one family
  */
 export function renderUntrackedPeers(peers: readonly IpAddress[]): RuleTable | undefined {
   if (peers.length === 0) return undefined;
   const { address: group, directorPort, kernelPort } = syncGroup;
-  const host = (address: IpAddress): string =>
+  const formatHostCidr = (address: IpAddress): string =>
     formatCidr({ address, prefixLength: ipBits(ipFamily(address)) });
   // The source port is matched too, so that the replies of a real server on another director stay tracked, as SNAT
   // needs.
   const fromDirectorPort = `-p udp -m udp --sport ${directorPort}`;
   const matches = [
-    ...peers.flatMap((ip) => [`-s ${host(ip)} ${fromDirectorPort}`, `-d ${host(ip)} ${fromDirectorPort}`]),
-    ...(peers.some((ip) => ipFamily(ip) === ipFamily(group)) ? [`-d ${host(group)}`] : []),
+    ...peers.flatMap((ip) => [
+      `-s ${formatHostCidr(ip)} ${fromDirectorPort}`,
+      `-d ${formatHostCidr(ip)} ${fromDirectorPort}`,
+    ]),
+    ...(peers.some((ip) => ipFamily(ip) === ipFamily(group)) ? [`-d ${formatHostCidr(group)}`] : []),
   ];
   return {
     chains: new Map([[chain, matches.map((match) => `${match} -j CT --notrack`)]]),

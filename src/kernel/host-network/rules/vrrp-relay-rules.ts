@@ -17,7 +17,7 @@ import {
   maxInlineDirectors,
   matchPorts,
   mergeTables,
-  nameChain,
+  nameChainByDigest,
   setMark,
   undefinedIfEmpty,
   type Chains,
@@ -25,7 +25,7 @@ import {
   type FamilyRules,
   type RuleTable,
 } from './chain-parts.ts';
-import { formatMark, legacyMarks, vrrpRelayMarks } from '../marks.ts';
+import { formatMark, legacyMarkRange, vrrpRelayMarks } from '../marks.ts';
 import { markTree } from './mark-rules.ts';
 import { relayedPorts } from './port-spans.ts';
 import type { VrrpRelayPath } from '../types.ts';
@@ -35,19 +35,19 @@ import { iptablesChains } from '../own-chains.ts';
  * Matches connections that are not relayed. It also tests the legacy marks of version 0.1.0, because conntrack entries
  * outlive an upgrade.
  */
-export const isNotRelayed = `-m connmark ! --mark ${formatMark(vrrpRelayMarks.onward)} -m connmark ! --mark ${legacyMarks}`;
+export const isNotRelayed = `-m connmark ! --mark ${formatMark(vrrpRelayMarks.onward)} -m connmark ! --mark ${legacyMarkRange}`;
 
 export const relayClassifyChain = iptablesChains.relayClassify.name;
 export const relayEntryChain = iptablesChains.relayEntry.name;
 export const unroutedChain = iptablesChains.unrouted.name;
 
-const isKnown = '-m conntrack ! --ctstate INVALID,NEW';
+const isKnownConnection = '-m conntrack ! --ctstate INVALID,NEW';
 const isVipLocal = '-m addrtype --dst-type LOCAL';
 const isSyn = '-p tcp -m tcp --tcp-flags FIN,SYN,RST,ACK SYN';
 
 /**
- * A shortcut for new connections on the director that has the VIP. They return before the search for their VIP and
- * port, as they would in the classifying chain after it.
+ * A shortcut for new connections on the director that has the VIP. Their SYN returns at once, without the search for
+ * its VIP and port. The classifying chain, to which that search leads, would return it too.
  */
 export const serveSynRule = `${isSyn} ${isNotRelayed} ${isVipLocal} -j RETURN`;
 
@@ -74,29 +74,29 @@ export function renderVrrpRelay({
   isTreeInUse,
 }: FamilyRules): RuleTable | undefined {
   // Nearly all packets end at these rules.
-  const preamble = [`${isKnown} ${isVipLocal} -j RETURN`, serveSynRule];
+  const preamble = [`${isKnownConnection} ${isVipLocal} -j RETURN`, serveSynRule];
   const dispatch = renderTreeRoot(
     vrrpRelayTree,
     [{ chain: 'PREROUTING', rule: `-j ${relayEntryChain}` }],
     preamble,
   );
   if (relay === undefined || dispatch === undefined) return undefined;
-  const toMarks = isTreeInUse(markTree) ? [`-j ${markTree.root}`] : [];
-  const isForHere = `-m mark --mark ${formatMark(vrrpRelayMarks.here)}`;
+  const jumpsToMarkTree = isTreeInUse(markTree) ? [`-j ${markTree.root}`] : [];
+  const isServedHere = `-m mark --mark ${formatMark(vrrpRelayMarks.here)}`;
   return mergeTables(dispatch, {
     chains: new Map([
       [
         relayEntryChain,
-        [...inputDevices(relay).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...toMarks],
+        [...inputDevices(relay).map((device) => `-i ${device} -p tcp -j LVS-PASS`), ...jumpsToMarkTree],
       ],
       ...renderClassifyChains(relay.directors),
       [unroutedChain, ['-j DROP']],
     ]),
     jumps: [
-      ...toMarks.map((rule) => ({ chain: 'INPUT', rule: `${isForHere} ${rule}` })),
+      ...jumpsToMarkTree.map((rule) => ({ chain: 'INPUT', rule: `${isServedHere} ${rule}` })),
       // A packet with this mark is forwarded only if a network manager has removed its policy route. It is dropped,
       // because MASQUERADE would delete its connection if it left by the uplink (nf_nat_oif_changed).
-      { chain: 'FORWARD', rule: `${isForHere} -j ${unroutedChain}` },
+      { chain: 'FORWARD', rule: `${isServedHere} -j ${unroutedChain}` },
     ],
   });
 }
@@ -115,9 +115,10 @@ function renderClassifyChains(directors: readonly string[]): Chains {
   const keepRelayedSyn = isFromDirector.map(
     (match) => `${isSyn} ${isVipElsewhere} ${match} -j ${setMark(here)}`,
   );
-  const synChain = directors.length > maxInlineDirectors ? nameChain(relayClassifyChain, isSyn) : undefined;
+  const synChain =
+    directors.length > maxInlineDirectors ? nameChainByDigest(relayClassifyChain, isSyn) : undefined;
   const rules = [
-    `${isKnown},DNAT -j ${setMark(here)}`,
+    `${isKnownConnection},DNAT -j ${setMark(here)}`,
     ...(synChain === undefined ? keepRelayedSyn : [`${isSyn} ${isVipElsewhere} -j ${synChain}`]),
     `-m mark --mark ${formatMark(here)} -j ACCEPT`,
     // conntrack may still have an untranslated entry for a relayed connection. If the client reuses the port, the new
@@ -179,12 +180,12 @@ export function inputDevices({
   return [device, ...clientDevices];
 }
 
-/** A value and a mask that match both marks. */
+/** A value and a mask that match both the mark `onward` and the mark `lost`. */
 const onwardOrLost = [vrrpRelayMarks.onward, ~(vrrpRelayMarks.onward ^ vrrpRelayMarks.lost) >>> 0];
 
 /**
- * Resets unknown connections, as a rule of our filter chain LVS-GUARD. Packets marked `onward` get there if there is no
- * other director.
+ * Resets unknown connections, as a rule of our filter chain LVS-GUARD. A packet is marked `lost` once it has passed all
+ * directors and none knows it. A packet that is marked `onward` reaches this rule only if there is no other director.
  */
 export const resetLostRule = `-p tcp -m mark --mark ${onwardOrLost.map(formatMark).join('/')} -j REJECT --reject-with tcp-reset`;
 

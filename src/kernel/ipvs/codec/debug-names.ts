@@ -87,7 +87,7 @@ const command: AttributeNames = {
 /** The reply to GET_INFO has its own attribute numbers. */
 const info: AttributeNames = { 1: { name: 'VERSION' }, 2: { name: 'CONN_TAB_SIZE', as: 'u32' } };
 
-const controller: AttributeNames = {
+const genlController: AttributeNames = {
   [CTRL_ATTR_FAMILY_ID]: { name: 'FAMILY_ID', as: 'u16' },
   [CTRL_ATTR_FAMILY_NAME]: { name: 'FAMILY_NAME', as: 'text' },
 };
@@ -95,17 +95,17 @@ const controller: AttributeNames = {
 /** Names for NETLINK_DEBUG, as in include/uapi/linux/ip_vs.h without their common prefixes. */
 export const ipvsNames: NetlinkNames = {
   messageName(message: MessageReader): string | undefined {
-    if (message.type === GENL_ID_CTRL) return controllerCommands[genericCommand(message)];
+    if (message.type === GENL_ID_CTRL) return genlControllerCommands[genericCommand(message)];
     return commands[genericCommand(message)];
   },
   headerLength: () => GENL_HDRLEN,
   attributes(message: MessageReader): AttributeNames {
-    if (message.type === GENL_ID_CTRL) return controller;
+    if (message.type === GENL_ID_CTRL) return genlController;
     return genericCommand(message) === IPVS_CMD_SET_INFO ? info : command;
   },
 };
 
-const controllerCommands: Readonly<Record<number, string>> = {
+const genlControllerCommands: Readonly<Record<number, string>> = {
   [CTRL_CMD_NEWFAMILY]: 'CTRL_CMD_NEWFAMILY',
   [CTRL_CMD_GETFAMILY]: 'CTRL_CMD_GETFAMILY',
 };

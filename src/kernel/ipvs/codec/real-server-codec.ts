@@ -55,7 +55,7 @@ const methodNumbers: Readonly<Record<KernelForwardingMethod, number>> = {
  * Forwarding methods by number. 5 to 7 have no meaning, yet the kernel stores them. They read as BYPASS, which no
  * desired state contains.
  */
-const methods: readonly KernelForwardingMethod[] = [
+const methodsByNumber: readonly KernelForwardingMethod[] = [
   'NAT',
   'LOCAL',
   'TUN',
@@ -193,7 +193,7 @@ export function decodeRealServer(
   }
   if (addressBytes === undefined || port === undefined)
     throw attributes.malformed('a real server', 'has no address or port');
-  const forwarding = methods[method] ?? 'BYPASS';
+  const forwarding = methodsByNumber[method] ?? 'BYPASS';
   return {
     key: { rip: decodeAddress(addressBytes, family), port },
     config: {

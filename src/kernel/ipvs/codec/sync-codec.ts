@@ -14,7 +14,7 @@ const protocols = {
   UDP: { number: 17, state: 0, flags: IP_VS_CONN_F_INACTIVE },
   SCTP: { number: 132, state: 8, flags: 0 },
 } as const;
-/** The same for a TCP connection that is still in its handshake (IP_VS_TCP_S_SYN_RECV). */
+/** The protocol number, state and flags of a TCP connection that is still in its handshake (IP_VS_TCP_S_SYN_RECV). */
 const handshake = { number: 6, state: 3, flags: IP_VS_CONN_F_INACTIVE } as const;
 
 /**

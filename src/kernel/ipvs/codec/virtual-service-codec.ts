@@ -43,11 +43,11 @@ export function virtualServiceFamily(key: VirtualServiceKey): IpFamily {
 /** IPVS_CMD_ATTR_SERVICE with only the key, for DEL, GET and the commands on real servers. */
 export function encodeVirtualServiceKey(writer: MessageWriter, key: VirtualServiceKey): void {
   // Consecutive requests often name the same service, so the writer copies the bytes of the last key instead.
-  if (writer.repeat(key)) return;
+  if (writer.repeatBytesOf(key)) return;
   const start = writer.beginNested(IPVS_CMD_ATTR_SERVICE);
   encodeKeyAttributes(writer, key);
   writer.endNested(start);
-  writer.remember(key, start);
+  writer.rememberBytesOf(key, start);
 }
 
 /** The complete IPVS_CMD_ATTR_SERVICE, for NEW and SET. An omitted attribute would cause EINVAL or be reset. */

@@ -16,10 +16,9 @@ export interface TableChange {
 
 /**
  * Computes the fingerprint that /proc/net/ip_vs must have after our own operations, from the one it had before. The
- * fingerprint is the sum of the hashes of the file's lines, so a line can be added or subtracted. A fingerprint that is
- * read after our change would include changes by other programs, and so hide them. A comparison with the predicted
- * fingerprint shows them.
- *
+ * fingerprint is the sum of the hashes of the file's lines, so a line can be added or subtracted. Reading the new
+ * fingerprint instead would hide the changes that other programs have made meanwhile. A comparison with the predicted
+ * one shows them.
  * @param before a result of `ipvsTableFingerprint`.
  * @returns undefined when it cannot be predicted: the kernel prints the timeout of a persistent service in clock ticks,
  * and no interface tells how long one is.

@@ -22,7 +22,7 @@ const entryPattern = new RegExp(
 );
 
 /** Parses a line of /proc/net/ip_vs_conn, or one of ip_vs_conn_sync about a connection that did not come by sync. */
-export function readTableEntry(line: string): ConnectionTableEntry | undefined {
+export function parseConnectionEntry(line: string): ConnectionTableEntry | undefined {
   const [, name, client = '', clientPort = '', vip = '', port = '', ...rest] = entryPattern.exec(line) ?? [];
   const [rip = '', serverPort = '', state, seconds] = rest;
   if (state === undefined) return undefined;
@@ -47,7 +47,11 @@ function readProcAddress(text: string): IpAddress {
   return ipFromBytes(Buffer.from(text.replaceAll(':', ''), 'hex'));
 }
 
-/** @returns undefined unless it is a UDP flow or a connection in this state, which the sync protocol can describe */
+/**
+ * Converts an entry for sending by the sync protocol. It must be a connection in `wantedState`; for ESTABLISHED, a UDP
+ * flow counts too.
+ * @returns undefined for any other entry, or if the sync protocol cannot describe it
+ */
 export function asOpenConnection(
   { protocol, state, expiresSeconds, mark: _mark, ...endpoints }: ConnectionTableEntry,
   wantedState: 'ESTABLISHED' | 'SYN_RECV' = 'ESTABLISHED',

@@ -1,10 +1,10 @@
 import { attempt, ipBits, ipFamily, LvsError, type IpAddress } from '#base';
 import {
   findAdoptable,
-  isAnnouncedOn,
+  isAnnouncingDevice,
   routedVipDevice,
   vipAddressProtocol,
-  withdrawnVipDevice,
+  withdrawnVipLoopback,
   type HostNetwork,
   type ObservedAddress,
   type VipBinding,
@@ -135,7 +135,7 @@ export class SharedVips implements VipBinder {
     this.lastObserved = hostAddresses;
     const isRouted = ({ ip, device, protocol }: ObservedAddress): boolean =>
       device === routedVipDevice ||
-      (device === withdrawnVipDevice &&
+      (device === withdrawnVipLoopback &&
         !handover.has(ip) &&
         (protocol === vipAddressProtocol || this.#withdrawn.has(ip)));
     // These are addresses of `failover.adoptAddresses`, which another program has added and the director may take over
@@ -160,7 +160,7 @@ export class SharedVips implements VipBinder {
       announce ? this.has(vip) || policy.isShared(vip) : this.has(vip) && isDual !== true;
     const shared = new Set(bindings.filter(isShared));
     for (const { vip, device, isDual } of bindings)
-      if (isDual === true && device === withdrawnVipDevice) this.#withdrawn.add(vip);
+      if (isDual === true && device === withdrawnVipLoopback) this.#withdrawn.add(vip);
     if (this.#hasStaleVips) this.configure();
     const hostOutcomes = this.#hostNetwork.bindVips(bindings.filter((binding) => !shared.has(binding)));
     for (const binding of shared) {
@@ -180,14 +180,14 @@ export class SharedVips implements VipBinder {
     );
     this.#remove([...shared].map(({ vip }) => vip));
     // A VIP that was routed and is shared now stays on this host until keepalived has elected its master.
-    const formerlyRouted = bindings.filter(({ vip, device }) => this.has(vip) && !isAnnouncedOn(device));
+    const formerlyRouted = bindings.filter(({ vip, device }) => this.has(vip) && !isAnnouncingDevice(device));
     handover.begin(
       formerlyRouted.map(({ vip, device }) =>
         toBinding({ ip: vip, device: this.#vips.get(vip)?.uplink ?? device }),
       ),
     );
     for (const binding of formerlyRouted) shared.add(binding);
-    for (const { vip, device } of bindings) if (!isAnnouncedOn(device)) this.#withdrawn.delete(vip);
+    for (const { vip, device } of bindings) if (!isAnnouncingDevice(device)) this.#withdrawn.delete(vip);
     const hostOutcomes = this.#hostNetwork.releaseVips(bindings.filter((binding) => !shared.has(binding)));
     handover.end(bindings.filter(({ vip }) => handover.has(vip) && !this.has(vip)));
     return this.#commit(bindings, shared, hostOutcomes);
@@ -229,7 +229,7 @@ export class SharedVips implements VipBinder {
 
   /** Whether the director bound this address itself before it became shared. */
   #isLeftOver({ ip, device, protocol }: ObservedAddress): boolean {
-    return protocol === vipAddressProtocol && isAnnouncedOn(device) && this.#router.policy.isShared(ip);
+    return protocol === vipAddressProtocol && isAnnouncingDevice(device) && this.#router.policy.isShared(ip);
   }
 
   #releaseLeftOvers(): void {

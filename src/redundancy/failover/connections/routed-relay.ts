@@ -7,7 +7,7 @@ import {
   makeJoiningRing,
   ringStates,
   ringTunnel,
-  withHostWide,
+  withHostWideRules,
   WriteQueue,
   type HostNetwork,
   type PacketRules,
@@ -134,7 +134,7 @@ export class RoutedRelay implements PacketRulesAccess {
     this.#ring ??= ring;
     this.#last = {
       allRules,
-      otherRules: ring === undefined ? allRules : withHostWide(allRules, { ring: undefined }),
+      otherRules: ring === undefined ? allRules : withHostWideRules(allRules, { ring: undefined }),
     };
     return this.#last.otherRules;
   }
@@ -364,6 +364,6 @@ export class RoutedRelay implements PacketRulesAccess {
 
   #addRing(otherRules: PacketRules): PacketRules {
     const ring = this.#rejection === undefined ? this.#ring : undefined;
-    return ring === undefined ? otherRules : withHostWide(otherRules, { ring });
+    return ring === undefined ? otherRules : withHostWideRules(otherRules, { ring });
   }
 }

@@ -1,7 +1,7 @@
 import { isEqualJson, type IpAddress } from '#base';
 import {
   isSamePacketRules,
-  withHostWide,
+  withHostWideRules,
   WriteQueue,
   type HostNetwork,
   type PacketRules,
@@ -43,7 +43,8 @@ export class SyncFilter implements PacketRulesAccess {
     this.#sources ??= { ips: syncSources };
     this.#last = {
       allRules,
-      otherRules: syncSources === undefined ? allRules : withHostWide(allRules, { syncSources: undefined }),
+      otherRules:
+        syncSources === undefined ? allRules : withHostWideRules(allRules, { syncSources: undefined }),
     };
     return this.#last.otherRules;
   }
@@ -72,6 +73,6 @@ export class SyncFilter implements PacketRulesAccess {
 
   #addFilter(otherRules: PacketRules): PacketRules {
     const syncSources = this.#sources?.ips;
-    return syncSources === undefined ? otherRules : withHostWide(otherRules, { syncSources });
+    return syncSources === undefined ? otherRules : withHostWideRules(otherRules, { syncSources });
   }
 }

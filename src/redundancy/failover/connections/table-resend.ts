@@ -2,7 +2,7 @@ import { LvsError, type Clock } from '#base';
 import {
   asOpenConnection,
   readConnectionTable,
-  readHashSize,
+  readHashBucketCount,
   type OpenConnection,
   type ReadConnectionTable,
   type ConnectionTableEntry,
@@ -22,7 +22,7 @@ export class ConnectionTableReader {
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
     readTable: ReadConnectionTable = readConnectionTable,
-    readSize = readHashSize,
+    readSize = readHashBucketCount,
   ) {
     this.#readSize = readSize;
     this.#clock = clock;

@@ -2,7 +2,7 @@ import { compareIpAddresses, isEqualJson, isLvsError, type IpAddress, type LvsEr
 import {
   hasTrait,
   isContention,
-  withHostWide,
+  withHostWideRules,
   isSamePacketRules,
   normalizePacketRules,
   relayedPorts,
@@ -263,7 +263,7 @@ export class VrrpRelay {
     const relayPath = this.#rejection === undefined ? this.#relayPath : undefined;
     return relayPath === undefined
       ? rules
-      : withHostWide(rules, { passing: { ...relayPath, pendingVips: this.pendingVips } });
+      : withHostWideRules(rules, { passing: { ...relayPath, pendingVips: this.pendingVips } });
   }
 
   /** Strips the relay rules. Equal input yields the same object, because the director detects changes by identity. */
@@ -271,7 +271,7 @@ export class VrrpRelay {
     if (rulesWithRelay.passing === undefined) return rulesWithRelay;
     const cached = this.#strippedRules.get(rulesWithRelay);
     if (cached !== undefined) return cached;
-    const rules = withHostWide(rulesWithRelay, { passing: undefined });
+    const rules = withHostWideRules(rulesWithRelay, { passing: undefined });
     this.#strippedRules.set(rulesWithRelay, rules);
     return rules;
   }

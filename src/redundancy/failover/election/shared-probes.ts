@@ -9,7 +9,7 @@ import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
 type ProbingNetwork = Pick<
   HostNetwork,
-  'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressClaims'
+  'probeForVips' | 'listProbeReplies' | 'probeDuplicates' | 'receiveAddressAnnouncements'
 >;
 
 /** The kind of host that holds an address. It is `Unknown` where directors cannot be told from foreign hosts. */
@@ -80,14 +80,14 @@ export class SharedVipProbes implements ProbingNetwork {
    * some director holds each VIP, and to `SplitBrainDetector`. It also ends the `Handover` of a claimed VIP.
    * @returns the addresses that foreign hosts have claimed, each with the MAC address
    */
-  receiveAddressClaims(isOwnVip: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
+  receiveAddressAnnouncements(isOwnVip: (ip: IpAddress) => boolean): ReadonlyMap<IpAddress, string> {
     const { router, vips, election, hostNetwork, clock } = this.#options;
     const { handover, policy } = router;
     // Conflicts over a VIP on another director are that director's concern.
     const isHeldHere = (ip: IpAddress): boolean => isOwnVip(ip) && !election.isElsewhere(ip);
     const isWatched = (ip: IpAddress): boolean =>
       isHeldHere(ip) || (election.isMaster && policy.isGatewayAddress(ip));
-    const claims = hostNetwork.receiveAddressClaims(
+    const claims = hostNetwork.receiveAddressAnnouncements(
       (ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip),
     );
     this.holders.probeRound(claims.keys(), clock.monotonicMs());

@@ -33,7 +33,7 @@ export class AdvertConntrackEntries {
     if (ownIp === undefined || rules === undefined || nowMs < this.#dueMs) return;
     this.failure = attempt((): undefined => {
       if (!isConntrackInUse(rules, ipFamily(ownIp)) && this.#hostNetwork.listFirewalls().length === 0) return;
-      for (const peer of this.#listPeers(ownIp)) this.#hostNetwork.conntrack.assureAdverts(ownIp, peer);
+      for (const peer of this.#listPeers(ownIp)) this.#hostNetwork.conntrack.assureAdvertEntry(ownIp, peer);
     });
     this.#dueMs = nowMs + (this.failure === undefined ? renewMs : retryMs);
   }

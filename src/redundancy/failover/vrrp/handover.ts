@@ -6,7 +6,7 @@
 import type { Clock, IpAddress } from '#base';
 import {
   vipAddressProtocol,
-  withdrawnVipDevice,
+  withdrawnVipLoopback,
   type HostNetwork,
   type ObservedAddress,
   type VipBinding,
@@ -29,7 +29,7 @@ type HandoverNetwork = Pick<
   | 'removeAddresses'
   | 'setVipLifetime'
   | 'probeDuplicates'
-  | 'receiveAddressClaims'
+  | 'receiveAddressAnnouncements'
 >;
 
 export class Handover {
@@ -72,7 +72,7 @@ export class Handover {
     const copies = new Set(
       this.#hostNetwork
         .observeAddresses()
-        .filter(({ device, protocol }) => device === withdrawnVipDevice && protocol === vipAddressProtocol)
+        .filter(({ device, protocol }) => device === withdrawnVipLoopback && protocol === vipAddressProtocol)
         .map(({ ip }) => ip),
     );
     this.begin(shared.filter(({ vip }) => copies.has(vip)));
@@ -145,15 +145,15 @@ export class Handover {
   takeFromKeepalived(bindings: readonly VipBinding[], stopKeepalived: () => void): void {
     const heldVips = bindings.filter(this.#observePresence());
     this.begin(heldVips);
-    // The first call of `receiveAddressClaims` starts to listen for other hosts that announce an address.
-    if (heldVips.length > 0) this.#hostNetwork.receiveAddressClaims(() => false);
+    // The first call of `receiveAddressAnnouncements` starts to listen for other hosts that announce an address.
+    if (heldVips.length > 0) this.#hostNetwork.receiveAddressAnnouncements(() => false);
     stopKeepalived();
     if (heldVips.length === 0) return;
     this.#awaitRemoval(heldVips);
     block(replyWaitMs);
     this.#hostNetwork.probeDuplicates(heldVips);
     block(replyWaitMs);
-    const claims = this.#hostNetwork.receiveAddressClaims((ip) => this.has(ip));
+    const claims = this.#hostNetwork.receiveAddressAnnouncements((ip) => this.has(ip));
     this.#hostNetwork.bindVips(heldVips.filter(({ vip }) => !claims.has(vip)));
     this.end(heldVips);
   }
@@ -191,9 +191,9 @@ export class Handover {
   }
 }
 
-/** Returns the binding of a VIP's copy on the loopback device (`withdrawnVipDevice`). */
+/** Returns the binding of a VIP's copy on the loopback device (`withdrawnVipLoopback`). */
 function copyOf({ vip }: VipBinding): VipBinding {
-  return { vip, device: withdrawnVipDevice, announce: false };
+  return { vip, device: withdrawnVipLoopback, announce: false };
 }
 
 function block(ms: number): void {

@@ -29,7 +29,7 @@ class Neighbours {
       if (owner !== undefined) this.claims.set(vip, owner);
     }
   };
-  receiveAddressClaims = (isOurs: (address: IpAddress) => boolean): ReadonlyMap<IpAddress, string> => {
+  receiveAddressAnnouncements = (isOurs: (address: IpAddress) => boolean): ReadonlyMap<IpAddress, string> => {
     const heard = new Map([...this.claims].filter(([address]) => isOurs(address)));
     this.claims.clear();
     return heard;

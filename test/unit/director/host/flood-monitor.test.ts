@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Logger } from '#base';
-import { readTableEntry } from '#ipvs';
+import { parseConnectionEntry } from '#ipvs';
 import { FloodMonitor } from '../../../../src/director/host/flood-monitor.ts';
 import { settle } from '../../lib/kube/fake-time.ts';
 
 function watch() {
   const now = { total: 0, halfOpen: 0, open: 0, samples: 0 };
   const entry = (state: string) =>
-    readTableEntry(`TCP 0A402EAB 27A1 C0000296 0050 C633640B 0050 ${state} 56`);
+    parseConnectionEntry(`TCP 0A402EAB 27A1 C0000296 0050 C633640B 0050 ${state} 56`);
   const logged: string[] = [];
   const log = (message: string) => void logged.push(message);
   const logger: Logger = { debug: log, info: log, warn: log, error: log, child: () => logger };

@@ -280,7 +280,7 @@ export class LargeCluster {
     return {
       ...rememberingLink(),
       netfilter: {
-        needsTrackedPeers: false,
+        needsTrackedSync: false,
         reread: () => Promise.resolve(),
         get denyingChains() {
           return [...network.denyingChains];
@@ -317,7 +317,7 @@ export class LargeCluster {
         return fakeLink.releaseVips(bindings);
       },
       setVipLifetime: ignore,
-      conntrack: { assureAdverts: ignore },
+      conntrack: { assureAdvertEntry: ignore },
       observePacketRules: () => rules,
       writePacketRules: (applied: unknown) => (rules = applied),
     };

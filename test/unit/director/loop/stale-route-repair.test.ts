@@ -88,7 +88,7 @@ describe('servers that have changed to DR', () => {
     ));
 
   for (const [what, prepare, nowMs = 4000] of [
-    ['while the host looks for nothing', ({ host }) => (host.traffic.listUnresolved = () => [])],
+    ['while the host looks for nothing', ({ host }) => (host.traffic.listUnresolvedNeighbours = () => [])],
     ['while the VIP is not bound', ({ host }) => (host.conflicts.isBound = () => false)],
     ['while another director has the VIP', ({ host }) => (host.failover.isElsewhere = () => true)],
     ['while they get no clients', (rig) => rig.write(direct, 0)],

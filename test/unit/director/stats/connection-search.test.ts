@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { text } from 'node:stream/consumers';
 import { describe, it } from 'node:test';
 import { ConnectionSearch } from '../../../../src/director/stats/connection-search.ts';
-import { readTableEntry } from '#ipvs';
+import { parseConnectionEntry } from '#ipvs';
 import { parseConnectionList } from '#overview';
 import { desire } from '../../balancing/plan/world.ts';
 
@@ -14,7 +14,7 @@ async function search(chunks: readonly string[], limit = 10, later = chunks) {
   const searcher = new ConnectionSearch({ monotonicMs: () => nowMs }, async function* () {
     for (const chunk of nowMs === 0 ? chunks : later) {
       nowMs += 1000;
-      yield chunk.split('\n').flatMap((line) => readTableEntry(line) ?? []);
+      yield chunk.split('\n').flatMap((line) => parseConnectionEntry(line) ?? []);
     }
   });
   const directory = { name: 'one', reconcile: { desired: desire({}) }, ownerOf: () => undefined };

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { parseIpAddress } from '#base';
 import { ConnectionSampler, type Flow, type SamplerOptions } from '#capture';
 import type { Frame } from '../../../../src/kernel/capture/packet-ring.ts';
-import { limitsOf, SampleBudget } from '../../../../src/kernel/capture/sample-budget.ts';
+import { bucketLimitsOf, SampleBudget } from '../../../../src/kernel/capture/sample-budget.ts';
 import { bucketCount } from '../../../../src/kernel/capture/sample-filter.ts';
 
 const scope = { listeners: [{ vip: parseIpAddress('192.0.2.10'), port: 80, endPort: 80 }], guePorts: [] };
@@ -22,8 +22,8 @@ function open(openRing?: SamplerOptions['openRing']) {
     for (const bytes of waiting.packets)
       onFrame({
         bytes,
-        link: 0,
-        network: 0,
+        linkOffset: 0,
+        networkOffset: 0,
         end: bytes.length,
         length: bytes.length,
         isOutgoing: false,
@@ -40,7 +40,7 @@ function open(openRing?: SamplerOptions['openRing']) {
   const second = (packets: readonly Buffer[] = [], lost = 0): number => {
     waiting = { packets, lost };
     nowMs += 1000;
-    return sampler.read({ scope, focus: [], hasOutgoing: true });
+    return sampler.read({ scope, focusEndpoints: [], capturesOutgoing: true });
   };
   second();
   return { sampler, flows, second };
@@ -128,7 +128,7 @@ describe('the sampler of connections', () => {
     budget.count(3, 0, 'control');
     budget.adjust(1, []);
     const thinning = [1, 2, 3].map((endpoint) =>
-      Object.values(limitsOf(budget.selection, endpoint)).map((limit) => bucketCount / limit),
+      Object.values(bucketLimitsOf(budget.selection, endpoint)).map((limit) => bucketCount / limit),
     );
     assert.deepEqual(
       [thinning, budget.selection.muted],

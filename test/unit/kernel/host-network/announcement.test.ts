@@ -7,7 +7,7 @@ import {
   encodeAnnouncement,
   encodeProbe,
 } from '../../../../src/kernel/host-network/announcement/announcement-frames.ts';
-import { claimsOfOthers } from '../../../../src/kernel/host-network/announcement/claim-listener.ts';
+import { withoutOwnAnnouncements } from '../../../../src/kernel/host-network/announcement/claim-listener.ts';
 import {
   Announcer,
   announcementTimesMs,
@@ -225,5 +225,5 @@ test('a claim by another interface of this host is none', () => {
     [other, '02:00:00:00:00:0b'],
   ]);
   const links = [{ hardwareAddress: Uint8Array.of(2, 0, 0, 0, 0, 10) }];
-  assert.deepEqual([...claimsOfOthers(claims, links).keys()], [other]);
+  assert.deepEqual([...withoutOwnAnnouncements(claims, links).keys()], [other]);
 });

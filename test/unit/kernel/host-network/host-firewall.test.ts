@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import {
   findDenyingChains,
   findStateRules,
-  needsTrackedPeers,
+  needsTrackedSync,
 } from '../../../../src/kernel/host-network/firewall/host-firewall.ts';
 import { parseForeignTables } from '../../../../src/kernel/host-network/firewall/foreign-tables.ts';
 
@@ -104,7 +104,7 @@ for (const [scenario, isNeeded, filter] of [
   ],
 ] as const)
   test(`sync ${isNeeded ? 'needs' : 'does not need'} conntrack with ${scenario}`, () => {
-    assert.equal(needsTrackedPeers(parse(`*filter\n${filter}\nCOMMIT\n`)), isNeeded);
+    assert.equal(needsTrackedSync(parse(`*filter\n${filter}\nCOMMIT\n`)), isNeeded);
   });
 
 const dropInvalid = '-m conntrack --ctstate INVALID -j DROP';

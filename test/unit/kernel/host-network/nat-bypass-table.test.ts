@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ipToBytes, parseIpAddress } from '#base';
 import { emptyPacketRules, type PacketRules } from '#host-network';
-import { ServiceTable } from '../../../../src/kernel/host-network/own-tables/service-table.ts';
+import { NftablesServiceTable } from '../../../../src/kernel/host-network/own-tables/service-table.ts';
 import type { BaseChain } from '../../../../src/kernel/host-network/netfilter/nftables-client.ts';
 import { MessageWriter, type NetlinkRequest } from '#netlink';
 import { readAttributes } from '../../../fakes/wire.ts';
@@ -23,7 +23,7 @@ const podman: BaseChain = {
 
 /** An nftables that keeps the messages that built our tables. It rejects edits. */
 class Nftables {
-  readonly bypass = new ServiceTable(this);
+  readonly bypass = new NftablesServiceTable(this);
   foreign = [podman];
   messages: { family: string; type: number; chain: string; bytes: Buffer }[] = [];
   commits = 0;
@@ -152,7 +152,7 @@ describe('the table that bypasses foreign DNAT', () => {
 
   it('is reconsidered when the VIPs change and the chains do not', () => {
     const chains = [podman];
-    const bypass = new ServiceTable({
+    const bypass = new NftablesServiceTable({
       listBaseChains: () => chains,
       countSetEdits: () => 0,
       commit: () => false,

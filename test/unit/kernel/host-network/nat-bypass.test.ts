@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { parseIpAddress } from '#base';
 import { emptyPacketRules } from '#host-network';
-import { ServiceTable } from '../../../../src/kernel/host-network/own-tables/service-table.ts';
+import { NftablesServiceTable } from '../../../../src/kernel/host-network/own-tables/service-table.ts';
 import type { BaseChain } from '../../../../src/kernel/host-network/netfilter/nftables-client.ts';
 
 const rules = { ...emptyPacketRules, vips: [parseIpAddress('192.0.2.10')] };
@@ -30,7 +30,7 @@ for (const [scenario, chain, backend, left] of table) {
   it(scenario, () => {
     const chains = [{ ...published, ...chain }];
     let commits = 0;
-    const bypass = new ServiceTable({
+    const bypass = new NftablesServiceTable({
       listBaseChains: () => chains,
       countSetEdits: () => 0,
       commit: () => void commits++,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { normalizePacketRules, readRuleTables, renderRuleTables } from '#host-network/pure';
 import {
-  toPlainTables,
+  fromPortableTables,
   withoutFragileMatches,
 } from '../../../../src/kernel/host-network/rules/older-iptables.ts';
 import { everyRule } from '../../../kernel/every-rule.ts';
@@ -26,7 +26,7 @@ function listCatchAlls(tables): string[] {
 test('no rule that loses a match in iptables 1.8.7 catches other traffic', () => {
   for (const tables of [IPv4, IPv6]) {
     assert.deepEqual(listCatchAlls(tables), []);
-    assert.ok(listCatchAlls(toPlainTables(tables)).includes('REJECT'), 'negative control');
+    assert.ok(listCatchAlls(fromPortableTables(tables)).includes('REJECT'), 'negative control');
     for (const { chains, jumps } of withoutFragileMatches(tables).values())
       for (const rule of [...[...chains.values()].flat(), ...jumps.map((jump) => jump.rule)])
         assert.doesNotMatch(rule, /-m tcp (?!.*--tcp-option)|-m udp (?!-m )/);
@@ -34,5 +34,5 @@ test('no rule that loses a match in iptables 1.8.7 catches other traffic', () =>
 });
 
 test('the spelling of 0.4.0 is read as the same rules', () => {
-  assert.deepEqual(readRuleTables({ IPv4: toPlainTables(IPv4), IPv6: toPlainTables(IPv6) }), rules);
+  assert.deepEqual(readRuleTables({ IPv4: fromPortableTables(IPv4), IPv6: fromPortableTables(IPv6) }), rules);
 });

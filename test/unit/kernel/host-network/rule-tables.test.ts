@@ -20,7 +20,7 @@ import {
   type PacketRules,
 } from '#host-network/pure';
 import type { RuleTable, RuleTables } from '../../../../src/kernel/host-network/rules/chain-parts.ts';
-import { toPlainTables } from '../../../../src/kernel/host-network/rules/older-iptables.ts';
+import { fromPortableTables } from '../../../../src/kernel/host-network/rules/older-iptables.ts';
 import { parseSavedRules } from '../../../../src/kernel/host-network/rules/saved-rules.ts';
 import { arbitraryPacketRules } from './arbitrary-packet-rules.ts';
 
@@ -50,7 +50,7 @@ const example: PacketRules = {
 };
 
 function print(tables: RuleTables): string[] {
-  return [...toPlainTables(tables)].flatMap(([name, { chains, jumps }]) => [
+  return [...fromPortableTables(tables)].flatMap(([name, { chains, jumps }]) => [
     `*${name}`,
     ...jumps.map(({ chain, rule }) => `-A ${chain} ${rule}`),
     ...[...chains].flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),

@@ -47,7 +47,7 @@ describe('a node tunnel keeps its rules', () => {
           refuse(backend);
           return state.tables;
         },
-        replace: (backend, desired) => {
+        writeNow: (backend, desired) => {
           refuse(backend);
           state.tables = desired;
           state.generation++;

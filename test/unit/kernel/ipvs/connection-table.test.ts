@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { readConnectionTable, readTableEntry, readTotalConnections } from '#ipvs';
+import { readConnectionTable, parseConnectionEntry, readTotalConnections } from '#ipvs';
 import { temporaryFolder } from '../../objects/manifests/temporary-folder.ts';
 
 /** As Linux 6.1 prints them. */
@@ -28,7 +28,7 @@ describe('the table of connections', () => {
 
   it('leaves out the connections that came by sync, where the file tells them apart', () => {
     const read = (origin: string) =>
-      readTableEntry(`TCP C00002C8 A1B2 C0000296 0050 C633640B 0050 ESTABLISHED ${origin}     899`);
+      parseConnectionEntry(`TCP C00002C8 A1B2 C0000296 0050 C633640B 0050 ESTABLISHED ${origin}     899`);
     assert.deepEqual([read('LOCAL ').expiresSeconds, read('SYNC  ')], [899, undefined]);
   });
 });

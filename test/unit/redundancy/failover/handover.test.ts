@@ -28,7 +28,8 @@ class Host {
   setVipLifetime = (bindings, seconds) =>
     void (bindings.length > 0 && (this.limit = `${bindings[0].device} ${seconds}`));
   probeDuplicates = (bindings) => void (this.probed = bindings);
-  receiveAddressClaims = (isOurs) => new Map([...this.claims].filter(([ip]) => this.probed && isOurs(ip)));
+  receiveAddressAnnouncements = (isOurs) =>
+    new Map([...this.claims].filter(([ip]) => this.probed && isOurs(ip)));
 
   devicesOf({ vip } = own): string {
     return [...new Set(this.addresses.flatMap(({ ip, device }) => (ip === vip ? device : [])))]

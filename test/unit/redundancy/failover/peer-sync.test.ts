@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { defaultFailover, parseDirectorConfiguration } from '#api';
 import { warnOfSettings } from '../../../../src/redundancy/failover/keepalived/setting-warnings.ts';
 import { SyncMonitor } from '../../../../src/redundancy/failover/connections/sync-monitor.ts';
-import { asOpenConnection, encodeSyncMessage, readTableEntry } from '#ipvs';
+import { asOpenConnection, encodeSyncMessage, parseConnectionEntry } from '#ipvs';
 import { LastMessages } from '../../../../src/redundancy/peers/last-messages.ts';
 import { decodeMessage, encodeMessage, isSameSession } from '#peers';
 
@@ -41,7 +41,7 @@ describe('the connection table', () => {
   const line = 'TCP C00002C8 9C40 C0000296 0050 C633640B 1F90 ESTABLISHED     899';
 
   it('is sent in the format of the sync daemon', () => {
-    const bytes = encodeSyncMessage(7, [asOpenConnection(readTableEntry(line))], () => 0x40000001);
+    const bytes = encodeSyncMessage(7, [asOpenConnection(parseConnectionEntry(line))], () => 0x40000001);
     const record = '0006 0024 00000000 0001 9c40 0050 1f90 40000001 00000383 c00002c8 c0000296 c633640b';
     assert.equal(Buffer.from(bytes).toString('hex'), `0007002c01010000${record.replaceAll(' ', '')}`);
   });
@@ -52,7 +52,7 @@ describe('the connection table', () => {
       'UDP C00002C8 0000 C0000296 0035 C633640B 0035 UDP             299',
       line.replace('C633640B', '2001:0db8:0005:0000:0000:0000:0000:0011'),
     ];
-    for (const text of lines) assert.equal(asOpenConnection(readTableEntry(text)), undefined, text);
+    for (const text of lines) assert.equal(asOpenConnection(parseConnectionEntry(text)), undefined, text);
   });
 });
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { describe, it } from 'node:test';
-import { readConnectionTable, readTableEntry } from '#ipvs';
+import { readConnectionTable, parseConnectionEntry } from '#ipvs';
 import { ConnectionTableReader } from '../../../../src/redundancy/failover/connections/table-resend.ts';
 
 const line = 'TCP C00002C8 A1B2 C0000296 0050 C633640B 0050 ESTABLISHED     899\n';
@@ -10,7 +10,7 @@ describe('the connections for a director that has appeared', () => {
   /** @param eachMs how long the kernel takes for each of 100 connections */
   async function read(
     eachMs: number,
-    open = () => Readable.from([Array(100).fill(readTableEntry(line))]),
+    open = () => Readable.from([Array(100).fill(parseConnectionEntry(line))]),
     sizes: number[] = [],
   ) {
     const seen = { nowMs: 0, connections: 0 };
