@@ -199,7 +199,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
         releases: last.state.releases,
         claims: {
           ...last.state.claims,
-          members: Object.fromEntries(pickEntries(keys, (key) => this.#sharingMembers.get(key))),
+          sharingMembers: Object.fromEntries(pickEntries(keys, (key) => this.#sharingMembers.get(key))),
         },
         virtualServices: pickEntries(keys, (key) => this.#states.get(key)),
       },
@@ -223,7 +223,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       const state = next.state.virtualServices.get(key);
       setOrDelete(this.virtualServices, key, next.virtualServices.get(key));
       setOrDelete(this.#states, key, state);
-      setOrDelete(this.#sharingMembers, key, next.state.claims.members[key]);
+      setOrDelete(this.#sharingMembers, key, next.state.claims.sharingMembers[key]);
       const footprint = {
         ...tableSizeOf(objects, state?.assignment),
         addresses: addressesByService.get(key) ?? [],

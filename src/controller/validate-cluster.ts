@@ -28,9 +28,9 @@ import {
 import {
   compilePools,
   computeDesiredState,
-  listChecksOfSeveralPorts,
-  listMixedFamilies,
-  listSharedServers,
+  warnOfMultiPortChecks,
+  warnOfMixedFamilies,
+  warnOfSharedServers,
   type ServicePods,
 } from '#plan';
 import { predictIngressOutcomes, type IngressOutcome } from './gateways/ingress-outcomes.ts';
@@ -126,9 +126,9 @@ export function validateForCluster(
     allocations: { addresses: {}, marks: {} },
   });
   const notes = [
-    ...listSharedServers(desired, listServicePods(reading)),
-    ...listMixedFamilies(desired),
-    ...listChecksOfSeveralPorts(desired),
+    ...warnOfSharedServers(desired, listServicePods(reading)),
+    ...warnOfMixedFamilies(desired),
+    ...warnOfMultiPortChecks(desired),
   ].map((note) => ({ ...note, severity: 'note' as const }));
   for (const { object, path, ...found } of [
     ...desired.rejections,

@@ -11,9 +11,9 @@ import {
 } from '#manifests';
 import {
   computeDesiredState,
-  listChecksOfSeveralPorts,
-  listMixedFamilies,
-  listSharedServers,
+  warnOfMultiPortChecks,
+  warnOfMixedFamilies,
+  warnOfSharedServers,
   type Allocations,
   type DesiredState,
 } from '#plan';
@@ -112,15 +112,15 @@ function listRejections(
     knownConfiguration !== undefined &&
     describeFailover(knownConfiguration) !== undefined &&
     knownConfiguration.failover?.synchronizeConnections === true;
-  // The kernel allows no servers of another IP family than their VIP's beside sync daemons (`listMixedFamilies`). Notes
+  // The kernel allows no servers of another IP family than their VIP's beside sync daemons (`warnOfMixedFamilies`). Notes
   // are added for NAT servers that several virtual ports share, and for health checks that cover several ports.
   const problems = [
     ...desired.rejections,
-    ...(hasSync ? listMixedFamilies(desired) : []).map((problem) => ({
+    ...(hasSync ? warnOfMixedFamilies(desired) : []).map((problem) => ({
       ...problem,
       severity: 'warning' as const,
     })),
-    ...[...listSharedServers(desired), ...listChecksOfSeveralPorts(desired)].map((problem) => ({
+    ...[...warnOfSharedServers(desired), ...warnOfMultiPortChecks(desired)].map((problem) => ({
       ...problem,
       severity: 'note' as const,
     })),

@@ -72,7 +72,7 @@ export class DirectorProcess {
     const keepLedger = (ledger) => void (files.ledger = ledger);
     this.#machine = machine;
     this.source = openSource({ lastGood: lastGood.load(), onChange: () => this.#agent.wake() });
-    this.prober = new ModelProber(probe, { logger, onCheckStates: () => this.#agent.wake('health') });
+    this.prober = new ModelProber(probe, { logger, onCheckStatesChanged: () => this.#agent.wake('health') });
     this.health = new DirectorHealth({
       checkStates: this.prober.checker,
       nowMs: clock.wallMs,

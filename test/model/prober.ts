@@ -20,7 +20,7 @@ export class ModelProber {
   readonly #counters = new Map<number, { probeId: number; policy: object; state: object }>();
   #report: (report: object) => void = () => {};
 
-  constructor(ask: (ip: string) => Condition, options: { logger: object; onCheckStates: () => void }) {
+  constructor(ask: (ip: string) => Condition, options: { logger: object; onCheckStatesChanged: () => void }) {
     this.#ask = ask;
     const startWorker = (_settings, { onReport }) => {
       this.#report = onReport;

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { findKeepalived, keepalivedVersion } from '#failover';
-import { likelyWriter } from '#plan';
+import { describeLikelyWriter } from '#plan';
 import { findDaemonProgram, readText } from '#runtime';
 import { oldHaproxyWarning, readHaproxyVersion } from '#switch';
 import { error, ok, warning, type CheckOutcome } from './finding.ts';
@@ -42,11 +42,11 @@ export function checkHaproxy({ resources }: CheckContext): CheckOutcome {
 export function checkCompetingPrograms(interfaces: readonly string[]): readonly CheckOutcome[] {
   const processes = listForeignProcesses();
   const writers = [
-    ...interfaces.map((name) => likelyWriter({ interfaces: [name], processes: [] })),
-    ...processes.map((name) => likelyWriter({ interfaces: [], processes: [name] })),
+    ...interfaces.map((name) => describeLikelyWriter({ interfaces: [name], processes: [] })),
+    ...processes.map((name) => describeLikelyWriter({ interfaces: [], processes: [name] })),
   ];
   const running = writers.flatMap((writer) => {
-    // `likelyWriter` recognises a program that changes IPVS by its interface or process, and returns "PROGRAM; REMEDY".
+    // `describeLikelyWriter` recognises a program that changes IPVS by its interface or process, and returns "PROGRAM; REMEDY".
     const [program, remedy] = writer?.split('; ') ?? [];
     if (remedy === undefined) return [];
     return warning(

@@ -32,7 +32,11 @@ export function describeCheck(spec: ProbeSpec): string {
 }
 
 /** Says why a check has failed, such as `404, expected 200-399`. */
-export function describeResult(spec: ProbeSpec, reason: FailureReason, status: string | undefined): string {
+export function describeCheckFailure(
+  spec: ProbeSpec,
+  reason: FailureReason,
+  status: string | undefined,
+): string {
   const expected = describeExpected(spec, reason);
   return `${status ?? failureReasons[reason]}${expected === undefined ? '' : `, expected ${expected}`}`;
 }

@@ -6,7 +6,7 @@
  */
 export {
   failureReasons,
-  isDeclined,
+  isDecliningClients,
   mayBeNetworkFault,
   voidReasons,
   type FailureReason,
@@ -28,7 +28,7 @@ export { Damper } from './policy/damper.ts';
 export { negligibleConnections, type RampReading } from './policy/ramp-server.ts';
 export { slowStartWeight } from './policy/slow-start.ts';
 export { isForbiddenTarget } from './probes/target-guard.ts';
-export { describeCheck, describeResult } from './describe-check.ts';
+export { describeCheck, describeCheckFailure } from './describe-check.ts';
 export { probeSpecOf } from './probe-spec-of.ts';
 export {
   maxProbePeriodMs,

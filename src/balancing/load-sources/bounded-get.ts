@@ -1,6 +1,6 @@
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http';
 import { Agent as HttpsAgent, request as httpsRequest, type AgentOptions } from 'node:https';
-import { codeOf, loadError } from './load-error.ts';
+import { errorCodeOf, loadError } from './load-error.ts';
 
 export interface BoundedGetOptions {
   /** The name of the source, for error messages. */
@@ -38,7 +38,7 @@ export async function boundedGet(options: BoundedGetOptions): Promise<string> {
   } catch (cause) {
     signal?.throwIfAborted();
     if (deadline.aborted) throw loadError(source, `did not respond within ${timeoutMs / 1000} s`, cause);
-    const code = codeOf(cause) ?? '';
+    const code = errorCodeOf(cause) ?? '';
     if (code === 'LVS_LOAD_SOURCE') throw cause;
     const detail = /CERT|UNABLE_TO_VERIFY/.test(code)
       ? `: TLS failed with ${code}; check the CA and the host name`

@@ -12,7 +12,7 @@ export interface CountersDocument {
   /** Equal on directors that synchronize connections with each other. */
   readonly syncGroup: string | undefined;
   readonly services: readonly ServiceCounters[];
-  readonly reports: readonly AgentReport[];
+  readonly reports: readonly PolledServerReport[];
 }
 
 export interface ServiceCounters {
@@ -28,7 +28,7 @@ export interface ServiceCounters {
 }
 
 /** A real server's own load report. `atMs` is on the clock of the document's `monotonicMs`. */
-export interface AgentReport extends ServerReport {
+export interface PolledServerReport extends ServerReport {
   readonly virtualService: string;
   readonly address: string;
   readonly atMs: number;
@@ -75,8 +75,8 @@ function readService(value: unknown): ServiceCounters[] {
   return [{ virtualService: value['virtualService'], realServers }];
 }
 
-/** Numbers are passed on unchecked: `weight` validates them, and reports those that it rejects. */
-function readReport(value: unknown): AgentReport[] {
+/** Numbers are passed on unchecked: the weight controller validates them, and reports those that it rejects. */
+function readReport(value: unknown): PolledServerReport[] {
   if (!isRecord(value)) return [];
   const { virtualService, address, atMs, utilisation, memory, failing } = value;
   if (typeof virtualService !== 'string' || typeof address !== 'string' || !isCount(atMs)) return [];

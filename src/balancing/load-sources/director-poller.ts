@@ -75,9 +75,9 @@ export class DirectorPoller {
   poll(directors: readonly PolledDirector[]): void {
     const directorsByName = new Map(directors.map((director) => [director.name, director]));
     for (const [name, state] of this.#states)
-      if (!isSame(state.director, directorsByName.get(name))) this.#forget(name, state);
+      if (!hasSameEndpoint(state.director, directorsByName.get(name))) this.#forget(name, state);
     for (const director of directors) {
-      const state = this.#states.get(director.name) ?? this.#begin(director);
+      const state = this.#states.get(director.name) ?? this.#createState(director);
       if (!state.isPending) void this.#pollDirector(state);
     }
   }
@@ -86,7 +86,7 @@ export class DirectorPoller {
     for (const [name, state] of this.#states) this.#forget(name, state);
   }
 
-  #begin(director: PolledDirector): PollState {
+  #createState(director: PolledDirector): PollState {
     const state: PollState = {
       director,
       agent: pinnedAgent(director.certificateSHA256),
@@ -132,7 +132,8 @@ export class DirectorPoller {
       const takenAtMs = document.monotonicMs + offsetMs;
       const { takenAtMs: lastMs = Number.NEGATIVE_INFINITY } = state;
       state.takenAtMs = Math.max(lastMs, takenAtMs);
-      // A fast response after slow ones lowers the offset, and would look like a reading from the past.
+      // The clock offset is estimated from the responses, and a fast response after slow ones lowers it. That reading
+      // would seem older than the last one, so it is dropped.
       if (takenAtMs <= lastMs && lastMs - takenAtMs < timeoutMs) return;
       this.#options.onReport({ director: director.name, document, takenAtMs, offsetMs });
     } catch (error) {
@@ -158,7 +159,7 @@ export class DirectorPoller {
   }
 }
 
-function isSame(a: PolledDirector, b: PolledDirector | undefined): boolean {
+function hasSameEndpoint(a: PolledDirector, b: PolledDirector | undefined): boolean {
   return (
     b !== undefined &&
     a.address === b.address &&

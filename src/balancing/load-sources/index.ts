@@ -6,7 +6,7 @@
  * followed, and an unreadable response is an error that names its source. Refuses to compute a weight, to know which
  * virtual service needs the data, and to validate numbers: `weight` does that.
  */
-export { parseCounters, type AgentReport, type CountersDocument } from './counters.ts';
+export { parseCounters, type PolledServerReport, type CountersDocument } from './counters.ts';
 export { DirectorPoller, type CountersReport, type PolledDirector } from './director-poller.ts';
 export { loadError } from './load-error.ts';
 export { PodMetricsClient, usageOf, type PodMetric } from './pod-metrics.ts';

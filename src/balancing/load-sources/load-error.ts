@@ -9,6 +9,6 @@ export function loadError(source: string, problem: string, cause?: unknown): Lvs
   return new LvsError('LVS_LOAD_SOURCE', `${source} ${problem}.`, options);
 }
 
-export function codeOf(error: unknown): string | undefined {
+export function errorCodeOf(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error ? String(error.code) : undefined;
 }

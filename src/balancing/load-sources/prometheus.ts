@@ -4,7 +4,7 @@ import { isRecord } from '#base';
 import { boundedGet, plainAgent, verifiedAgent } from './bounded-get.ts';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 import { loadError } from './load-error.ts';
-import { readAccess, type PrometheusOptions } from './prometheus-access.ts';
+import { readPrometheusCredentials, type PrometheusOptions } from './prometheus-access.ts';
 
 /** One sample of an instant vector. */
 export interface PrometheusSample {
@@ -47,7 +47,7 @@ export class PrometheusClient {
   }
 
   async #send(query: string, signal: AbortSignal | undefined): Promise<readonly PrometheusSample[]> {
-    const { ca, headers, secrets } = readAccess(this.#options);
+    const { ca, headers, secrets } = readPrometheusCredentials(this.#options);
     if (ca !== this.#ca) {
       this.#agent.destroy();
       this.#agent = verifiedAgent(ca);

@@ -2,7 +2,7 @@ import { Agent } from 'node:http';
 import { formatErrorForUser, type Clock, type Logger, type IpAddress } from '#base';
 import { isForbiddenTarget } from '#health/pure';
 import { fetchReport, type ReportRequest } from './fetch-report.ts';
-import type { AgentReport } from './counters.ts';
+import type { PolledServerReport } from './counters.ts';
 import type { ServerReport } from './server-report.ts';
 
 /** A real server that reports its own load, and one virtual service that uses the report. */
@@ -33,9 +33,10 @@ interface PollState {
 const maxInFlight = 64;
 
 /**
- * Polls real servers for their load at the interval of their policy. It polls only while `poll` is being called, which
- * a director does while a controller reads its counters. Virtual services with the same query for the same server share
- * one request. A server gets one request at a time. Addresses that are forbidden for health checks are not polled.
+ * Polls real servers for their load at the interval of their weight policy. It polls only while `poll` is being called,
+ * which a director does while a controller reads its counters. Virtual services with the same query for the same server
+ * share one request. A server gets one request at a time. Addresses that are forbidden for health checks are not
+ * polled.
  */
 export class ReportPoller {
   readonly #options: ReportPollerOptions;
@@ -63,7 +64,7 @@ export class ReportPoller {
   }
 
   /** The latest report of each server, valid for two intervals. `atMs` is on the monotonic clock. */
-  get reports(): readonly AgentReport[] {
+  get reports(): readonly PolledServerReport[] {
     const nowMs = this.#options.clock.monotonicMs();
     return this.#targets.flatMap((target) => {
       const { last } = this.#states.get(keyOf(target)) ?? {};

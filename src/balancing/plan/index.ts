@@ -10,12 +10,12 @@
  */
 export { listAnnouncingPools } from './addresses/kept-addresses.ts';
 export {
-  listChecksOfSeveralPorts,
-  listMixedFamilies,
-  listSharedServers,
+  warnOfMultiPortChecks,
+  warnOfMixedFamilies,
+  warnOfSharedServers,
   type ServicePods,
 } from './desired/file-advice.ts';
-export { reservedReason } from './addresses/reserved-addresses.ts';
+export { whyAddressIsReserved } from './addresses/reserved-addresses.ts';
 export { compareByAge } from './age.ts';
 export { computeDesiredState, planServices } from './desired/desired.ts';
 export { keyResources, listLazily } from './desired/keyed-resources.ts';
@@ -26,19 +26,19 @@ export { doPortsOverlap } from './addresses/claims.ts';
 export { AddressRequestMatcher } from './addresses/match-requests.ts';
 export {
   countServerEntries,
-  listServedBefore,
-  noteServedAddresses,
-  recallServedAddresses,
+  listGrandfatheredEntries,
+  markServedAddresses,
+  rebuildAddressRecords,
 } from './addresses/served-addresses.ts';
 export {
   describeDesired,
   type EndpointCounts,
-  type IsDown,
+  type IsServerDown,
   type RealServerSummary,
   type VirtualServiceSummary,
 } from './desired/describe-desired.ts';
 export { endsOfSubnet, createAddressPolicy } from './addresses/address-policy.ts';
-export { compilePools, selectorAdmissions, type Pools } from './addresses/pools.ts';
+export { compilePools, listSelectorAdmissions, type Pools } from './addresses/pools.ts';
 export { maxServices } from './services/service-limit.ts';
 export { maxServerEntries } from './real-servers/entry-limit.ts';
 export {
@@ -60,7 +60,7 @@ export {
 export { applyAdvisedWeights, type AdvisedWeights } from './desired/advised-weights.ts';
 export { followsLoadWithoutCluster } from './needs-cluster.ts';
 export { matchServerPorts } from './real-servers/port-join.ts';
-export { effectiveWeightOf, advisedWeightUnit } from './real-servers/effective-weight.ts';
+export { advisedToKernelWeight, advisedWeightUnit } from './real-servers/effective-weight.ts';
 export { addVipProbes } from './checks/vip-probes.ts';
 export { addProbeServices, hasProbeRoute } from './checks/probe-services.ts';
 export { bridgeEdits, maxEditMs } from './health/bridge-edits.ts';
@@ -73,19 +73,19 @@ export {
   type ServiceFault,
   type DegradedService,
 } from './health/describe-health.ts';
-export { canTakeOutRefusing, takeOutRefusing, type WithoutRefusing } from './health/refusing.ts';
+export { canTakeOutRefusing, takeOutRefusingServers, type RefusalResult } from './health/refusing.ts';
 export { isNatServer } from './checks/refusal-policy.ts';
 export { quorumOf } from './checks/health-policy.ts';
-export { checkProblem, serverCheck } from './checks/server-check.ts';
+export { findCheckProblem, buildServerCheck } from './checks/server-check.ts';
 export {
   describeChecks,
-  describeFormerHealth,
+  inheritCheckStates,
   isSameChecks,
   listCheckedServers,
   type CheckedServer,
 } from './checks/health-checks.ts';
-export type { HealthMemory, HealthView, ServerHealth, ServiceHealth } from './health/health-types.ts';
-export { listMovingServers } from './changes/regrouped.ts';
+export type { HealthMemory, HealthObservations, ServerHealth, ServiceHealth } from './health/health-types.ts';
+export { listRegroupedEntries } from './changes/regrouped.ts';
 export { quiesceDirector, tableWithoutMaintenance } from './health/maintenance.ts';
 export {
   listCheckIntervals,
@@ -103,14 +103,14 @@ export {
   withdrawUnservedVips,
 } from './health/withdrawal.ts';
 export { formatEntry, serviceOfEntry } from './format-entry.ts';
-export { countUdpPorts, moveDrain } from './changes/drain.ts';
+export { countUdpPorts, shiftDrainTimes } from './changes/drain.ts';
 export {
   describeContestedVip,
-  findUnannouncedPool,
-  type UnannouncedPool,
+  findPoolWithoutAnnounce,
+  type PoolWithoutAnnounce,
   findDirectReturnFacts,
   listForeignAddresses,
-  rejectContestedVips,
+  reportContestedVips,
   type ContestedVip,
 } from './addresses/contested-vips.ts';
 export { forgetIdleLegacyMarks, vipsByMark } from './addresses/mark-allocation.ts';
@@ -118,7 +118,7 @@ export {
   describeConflictingWriter,
   entryOfChange,
   isRepair,
-  likelyWriter,
+  describeLikelyWriter,
   noRepairs,
   recordRepairs,
   repairSubjects,
@@ -130,7 +130,7 @@ export { formatChange, formatPlan } from './changes/format.ts';
 export {
   hasOwnerFlag,
   ownerFlag,
-  type AddressClaims,
+  type WantedAddresses,
   type AddressRecords,
   type Allocations,
   type Change,
@@ -158,8 +158,8 @@ export {
   type VrrpRole,
 } from './types.ts';
 export { isGatewayServer } from './real-servers/generated-server.ts';
-export { wasOfNode } from './addresses/kept-addresses.ts';
+export { wasNodeAddress } from './addresses/kept-addresses.ts';
 export { findNodeOf } from './addresses/node-addresses.ts';
 export { ownerKindAnnotation } from './host/desired-rules.ts';
-export { isServedAnywhere } from './services/same-scheduling.ts';
-export { staticPorts } from './real-servers/static-slices.ts';
+export { survivesDirectorChange } from './services/same-scheduling.ts';
+export { targetPortsWithoutPod } from './real-servers/static-slices.ts';

@@ -15,7 +15,7 @@ export function hasCluster({ cluster }: Pick<DirectorFacts, 'cluster'>): boolean
 }
 
 /** Rejects a RealServer that selects pods or a Service, because neither exists without a cluster. */
-export function realServerNeedsCluster(resource: RealServerResource): ObjectProblem | undefined {
+export function rejectStandalonePods(resource: RealServerResource): ObjectProblem | undefined {
   const { podSelector, serviceRef } = resource.spec;
   if (podSelector === undefined && serviceRef === undefined) return undefined;
   const field = podSelector === undefined ? 'serviceRef' : 'podSelector';
@@ -28,7 +28,7 @@ export function realServerNeedsCluster(resource: RealServerResource): ObjectProb
 }
 
 /** Without a cluster namespaces have no labels, so the namespaceSelector of a pool has no effect. */
-export function poolNeedsCluster(pool: AddressPoolResource): ObjectProblem | undefined {
+export function checkStandaloneNamespaceSelector(pool: AddressPoolResource): ObjectProblem | undefined {
   if (pool.spec.namespaceSelector === undefined) return undefined;
   return {
     object: objectRefOf(pool),
@@ -40,7 +40,7 @@ export function poolNeedsCluster(pool: AddressPoolResource): ObjectProblem | und
 }
 
 /** Rejects `deliverTo: Node`, because only a cluster knows which pods run on a node. */
-export function nodesNeedCluster(resource: VirtualServiceResource): ObjectProblem | undefined {
+export function rejectStandaloneNodeDelivery(resource: VirtualServiceResource): ObjectProblem | undefined {
   if (resource.spec.forwarding.deliverTo !== 'Node') return undefined;
   return {
     object: objectRefOf(resource),
@@ -51,7 +51,7 @@ export function nodesNeedCluster(resource: VirtualServiceResource): ObjectProble
   };
 }
 
-export function namedPortsNeedCluster(resource: VirtualServiceResource): ObjectProblem | undefined {
+export function rejectStandaloneNamedPorts(resource: VirtualServiceResource): ObjectProblem | undefined {
   const index = resource.spec.ports.findIndex(({ targetPort }) => typeof targetPort === 'string');
   if (index < 0) return undefined;
   return {
@@ -71,7 +71,7 @@ export function followsLoadWithoutCluster(spec: Pick<VirtualServiceSpec, 'weight
 }
 
 /** Warns about a policy that needs pods. The configured weights apply. */
-export function weightsNeedCluster(resource: VirtualServiceResource): ObjectProblem | undefined {
+export function warnOfStandaloneWeights(resource: VirtualServiceResource): ObjectProblem | undefined {
   const { spec } = resource;
   if (!hasAdvisedWeights(spec) || followsLoadWithoutCluster(spec)) return undefined;
   const isByLimits = spec.weightPolicy?.type === 'CPULimit';
@@ -86,8 +86,8 @@ export function weightsNeedCluster(resource: VirtualServiceResource): ObjectProb
   };
 }
 
-/** Warns about a query that a standalone director has no Prometheus for. */
-export function weightsNeedPrometheus(resource: VirtualServiceResource): ObjectProblem | undefined {
+/** Warns if the weights need Prometheus. It is for a standalone director that has none configured. */
+export function warnOfMissingPrometheus(resource: VirtualServiceResource): ObjectProblem | undefined {
   if (metricsOf(resource.spec.weightPolicy)?.source !== 'Prometheus') return undefined;
   return {
     object: objectRefOf(resource),

@@ -157,9 +157,9 @@ export interface DirectorFacts {
    * firewall's owner.
    * @default false
    */
-  readonly leavesFirewall?: boolean | undefined;
+  readonly leavesFirewallAlone?: boolean | undefined;
   /** How the host's firewalls treat the states of conntrack, for example whether they drop INVALID packets. */
-  readonly stateRules?: readonly FirewallStateRule[] | undefined;
+  readonly conntrackStateRules?: readonly FirewallStateRule[] | undefined;
   /** Addresses of the other directors; undefined if unknown. */
   readonly otherDirectors?: readonly IpAddress[] | undefined;
   /** Undefined if this director has no others, or does not know them. */
@@ -181,13 +181,13 @@ export interface DirectorFacts {
    */
   readonly hasNodePaths?: boolean | undefined;
   /**
-   * The entries of the kernel table at startup that an earlier release has served, and that today's address rules may
-   * forbid (`listServedBefore`).
+   * Our kernel entries at startup that today's address rules may forbid, such as a server on the SSH port. An earlier
+   * release without those rules has created them, so they are exempt (`listGrandfatheredEntries`).
    * @default none
    */
   readonly servedBefore?: readonly ServedBefore[] | undefined;
   /** The number of real server entries that our services had in the kernel table at startup. @default 0 */
-  readonly entriesBefore?: number | undefined;
+  readonly entryCountAtStartup?: number | undefined;
   /** The name of this director's Node; undefined in the controller and without a cluster. */
   readonly nodeName?: string | undefined;
   /** The addresses that the cluster itself uses; undefined without a cluster. */
@@ -208,7 +208,10 @@ export interface FailoverFacts {
   readonly isFromFiles: boolean;
 }
 
-/** A VIP, one of its real servers, or one port of such a server, which an earlier release has served. */
+/**
+ * A VIP, one of its real servers, or one port of such a server. It is exempt from newer address rules, because an
+ * earlier release already served it.
+ */
 export interface ServedBefore {
   readonly vip: IpAddress;
   readonly rip?: IpAddress;
@@ -216,9 +219,9 @@ export interface ServedBefore {
 }
 
 /**
- * The addresses that a cluster uses itself. None of them may be a VIP, because its owner would receive the traffic of
- * others (CVE-2020-8554). Only those of nodes may be static real servers, because the others lead to pods and Services
- * of other namespaces (CVE-2021-25740).
+ * The addresses that a cluster uses itself. None of them may be a VIP, because the VIP's owner would receive the
+ * traffic of others (CVE-2020-8554). Only the addresses of nodes may be static real servers, because the others lead to
+ * pods and Services of other namespaces (CVE-2021-25740).
  */
 export interface ClusterFacts {
   readonly nodeAddresses: readonly IpAddress[];
@@ -297,7 +300,7 @@ export interface DesiredStateInput extends Resources {
    */
   readonly releases?: ReadonlyMap<string, string> | undefined;
   /** Controller only: the addresses that Services and Gateways ask for or have had. */
-  readonly addressClaims?: AddressClaims | undefined;
+  readonly wantedAddresses?: WantedAddresses | undefined;
   /** Controller only: the recorded VIPs of VirtualServices that this input leaves out. Pools assign none of them. */
   readonly otherAddresses?: Pick<ReadonlySet<string>, 'has'> | undefined;
 }
@@ -306,7 +309,7 @@ export interface DesiredStateInput extends Resources {
  * The addresses that Services and Gateways request beyond the specs of their VirtualServices. These requests never take
  * away an address that was already granted.
  */
-export interface AddressClaims {
+export interface WantedAddresses {
   /**
    * For each Service or Gateway, the addresses that it names or has had, in the order of precedence. Pools assign them
    * to no other object.
@@ -321,7 +324,7 @@ export interface AddressClaims {
    * with the same key share one address, and these are the established members of such groups. Each value is the text
    * of their address requests.
    */
-  readonly members: Readonly<Record<string, string>>;
+  readonly sharingMembers: Readonly<Record<string, string>>;
 }
 
 export interface ObjectProblem extends FieldProblem {
@@ -354,7 +357,7 @@ export interface ServerCheck {
   readonly policy: Thresholds;
   readonly initialState: 'Up' | 'Down';
   /** Whether flap damping applies, which keeps a server out for a while after repeated failures. */
-  readonly isDamped: boolean;
+  readonly hasFlapDamping: boolean;
   /** Whether the probe is sent to the VIP, from where the kernel forwards it to this server. */
   readonly goesThroughService: boolean;
 }
@@ -365,7 +368,7 @@ export interface HealthPolicy {
   readonly onFailure: 'Quiesce' | 'Remove';
   readonly quorum: QuorumPolicy;
   /** Whether the VirtualService sets a quorum, so that its loss is reported. */
-  readonly hasOwnQuorum: boolean;
+  readonly hasConfiguredQuorum: boolean;
   /** How many servers pass in normal operation; undefined if all do. */
   readonly expectedUp: number | undefined;
   /** 0 disables panic mode, so health checks always count. */
@@ -388,7 +391,7 @@ export interface HealthPolicy {
  * Whether a server stays in the kernel, or why it gets weight 0 and leaves. `exitOf` decides what each reason means for
  * its connections.
  */
-export type Intent =
+export type ServerIntent =
   /** It stays, also with a weight of 0. */
   | 'Serving'
   /** Its RealServer drains it, and it is healthy. */
@@ -397,7 +400,10 @@ export type Intent =
    * It is a sorry server that is not needed, a pod or node that is drained, or a server that only the VRRP master uses.
    */
   | 'Standby'
-  /** It may serve while no other does, as on a cordoned node. */
+  /**
+   * It has weight 0 now, but may serve while no other server does, as on a cordoned node. It then gets the
+   * configuration in its field `lastResort`, and the intent `Serving`.
+   */
   | 'LastResort'
   /** Its pod is being deleted. */
   | 'Terminating'
@@ -417,13 +423,15 @@ export type RefusalState = 'New' | 'Lasting';
 export interface DesiredRealServer {
   readonly key: RealServerKey;
   readonly config: RealServerConfig;
-  readonly intent: Intent;
+  readonly intent: ServerIntent;
   /** Set if the server fails its check in a way that probably affects its clients too. */
   readonly fault?: ServerFault;
   /** The endpoint's own drain deadline (a terminating pod), in wall-clock time. If undefined, `DrainSettings` apply. */
   readonly drainDeadlineMs: number | undefined;
   /**
-   * The configuration to use while no other real server takes clients; undefined if the server is not a last resort.
+   * The configuration to use while no other real server takes clients; undefined if the server cannot be a last resort.
+   * `intent` says why the server gets no clients until then, and need not be `LastResort`: a terminating pod can have
+   * this field too.
    */
   readonly lastResort: RealServerConfig | undefined;
   /** The weight in the RealServer, before load, health and maintenance change it. */
@@ -432,7 +440,7 @@ export interface DesiredRealServer {
   readonly hasGroupWeight?: true;
   /** Set if the weight follows the load. */
   readonly isAdvised?: true;
-  /** Set if the weight is 0 only because it refuses connections (`takeOutRefusing`). */
+  /** Set if the weight is 0 only because it refuses connections (`takeOutRefusingServers`). */
   readonly refusal?: RefusalState;
   /** Set while the default ramp lowers the weight. */
   readonly isRamping?: true;
@@ -442,7 +450,7 @@ export interface DesiredRealServer {
    * If the server is a node (`deliverTo: Node`), the number of its endpoints that its weight represents. Undefined for
    * any other server, which counts as one.
    */
-  readonly members?: number;
+  readonly endpointCount?: number;
   /** The health check. A server without one counts as up. */
   readonly check: ServerCheck | undefined;
   /**
@@ -483,7 +491,7 @@ export interface DesiredVirtualService {
   readonly ignoredClientFaults?: readonly ClientFault[];
   /** The service only forwards probes to one real server (`addProbeServices`). */
   readonly isForProbes?: true;
-  /** Set if working servers were left out because they are other directors, and packets could loop (`breakLoops`). */
+  /** Set if working servers were left out because they are other directors, and packets could loop (`breakForwardingLoops`). */
   readonly omitsPeers?: true;
   /**
    * Set while `bridgeEdits` keeps some `Servers`, or the `Whole` service, although the objects no longer have them,
@@ -552,7 +560,7 @@ export interface AcceptedServices {
    */
   readonly floating: ReadonlyMap<IpAddress, ObjectRef>;
   /** The VIPs of L2 pools that have no uplink. */
-  readonly unannounced: readonly IpAddress[];
+  readonly vipsWithoutUplink: readonly IpAddress[];
   readonly interceptions: readonly DesiredInterception[];
   readonly rejections: readonly Rejection[];
   /** The same object as in the input if nothing new was allocated. */

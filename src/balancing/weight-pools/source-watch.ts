@@ -24,7 +24,7 @@ export const firstSampleMs = 180_000;
  * Turns the state of the load sources of one VirtualService into a warning, once an input has been missing for too
  * long.
  */
-export class SourceWatch {
+export class LoadSourceMonitor {
   readonly #policy: WeightPolicySpec | undefined;
   #missingSinceMs: ReadonlyMap<string, number> = new Map();
   #fault: Problem | undefined;
@@ -61,25 +61,28 @@ export class SourceWatch {
   }
 }
 
-/** @param hasLasted notes that an input is missing, and returns whether it has been for too long */
+/** @param isMissingTooLong records that an input is missing, and returns whether it has been missing for too long */
 function listFaults(
   state: SourceState,
   policy: WeightPolicySpec | undefined,
-  hasLasted: (input: string, limitMs?: number) => boolean,
+  isMissingTooLong: (input: string, limitMs?: number) => boolean,
 ): readonly Problem[] {
   const { servers, metricsFailure, countersFailure, samples = [] } = state;
   const faults: Problem[] = [];
   const add = (reason: Reason, message: string) => faults.push({ reason, message });
-  if ((state.connections === true || countersFailure !== undefined) && hasLasted('connections'))
+  if ((state.connections === true || countersFailure !== undefined) && isMissingTooLong('connections'))
     add(
       'NoConnectionReadings',
       `The weights lack connection counts. ${countersFailure ?? notCountedMessage}`,
     );
-  const isFailing = metricsFailure !== undefined && hasLasted('metrics');
+  const isFailing = metricsFailure !== undefined && isMissingTooLong('metrics');
   // While the whole source fails, the timers of single servers are dropped. So when the source responds again, each
   // server gets the full time to deliver a sample.
   const unreported = (isFailing ? [] : samples).filter(({ title, isNew, rejection }) =>
-    hasLasted(`sample of ${title}`, isNew && rejection === undefined ? firstSampleMs : missingToleranceMs),
+    isMissingTooLong(
+      `sample of ${title}`,
+      isNew && rejection === undefined ? firstSampleMs : missingToleranceMs,
+    ),
   );
   if (isFailing)
     add('FewFreshMetrics', `The weights lack metrics: ${metricsFailure}. ${remedyOfSource(policy)}`);
@@ -88,12 +91,12 @@ function listFaults(
       unreported.length > servers / 2 ? 'FewFreshMetrics' : 'StaleMetrics',
       `${describeUnreported(unreported)} ${remedyOfSource(policy)}`,
     );
-  if (state.responseTimes === true && hasLasted('response times'))
+  if (state.responseTimes === true && isMissingTooLong('response times'))
     add(
       'NoResponseTimes',
       'The weights lack response times. Add a health check that the application responds to, such as http.',
     );
-  if (state.cpuLimits === true && hasLasted('limits', 0))
+  if (state.cpuLimits === true && isMissingTooLong('limits', 0))
     add(
       'NoCPULimit',
       'The weights lack CPU limits. Give every pod a CPU limit or request, or use the policy InFlight.',

@@ -84,9 +84,9 @@ export class WeightMetrics {
       keys.add(key);
       const { prometheus } = spec;
       const windowMs = prometheus.windowSeconds * 1000;
-      // `isPanic` means that most servers lack fresh samples, as at the start. Waiting a whole window would then delay
-      // the first weights.
-      const preferredIntervalMs = pool.advice?.isPanic === true ? 0 : windowMs;
+      // While too few servers have fresh samples, as at the start, waiting a whole window would delay the first
+      // weights.
+      const preferredIntervalMs = pool.advice?.hasFewFreshMetrics === true ? 0 : windowMs;
       const intervalMs = Math.min(maxQueryIntervalMs, Math.max(minQueryIntervalMs, preferredIntervalMs));
       this.#requestIfDue('Prometheus', key, intervalMs, [pool], () => this.#query(pool, prometheus));
     }
@@ -147,7 +147,7 @@ export class WeightMetrics {
     if (this.#podMetrics === undefined) throw loadError('PodMetrics', 'needs a cluster');
     const metrics = await this.#podMetrics.read(namespace, this.#abort.signal);
     for (const pool of pools) {
-      const samples = samplesOf(metrics, namespace, pool);
+      const samples = podSamplesOf(metrics, namespace, pool);
       if (samples.length > 0) pool.observeMetrics(samples);
       else
         pool.observeMetricsFailure(
@@ -163,7 +163,7 @@ export class WeightMetrics {
     const samples = await prometheus.query(spec.query, this.#abort.signal);
     const matched = matchSamples(samples, pool, spec);
     // If the samples cover whole pods, their usage is compared with the limits of all containers together.
-    pool.countWholePods(pool.spec.weightPolicy?.container === undefined && isOfWholePods(samples, spec));
+    pool.setCountsWholePods(pool.spec.weightPolicy?.container === undefined && isOfWholePods(samples, spec));
     pool.observeMetrics(matched);
   }
 }
@@ -207,7 +207,7 @@ function podFinder(pool: WeightPool): (name: string, namespace: unknown) => Pool
   };
 }
 
-function samplesOf(
+function podSamplesOf(
   metrics: readonly PodMetric[],
   namespace: string,
   pool: WeightPool,

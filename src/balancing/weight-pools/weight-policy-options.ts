@@ -1,7 +1,7 @@
 import type { VirtualServiceSpec, WeightPolicySpec } from '#api';
 import type { LvsDynamicFeedbackPolicy, WeightPolicy } from '#weight';
 
-/** Converts the policy of a spec to the options of `weight`. */
+/** Converts the `weightPolicy` of a spec to the options that the folder `weight` takes. */
 export function weightPolicyOf({ weightPolicy }: Pick<VirtualServiceSpec, 'weightPolicy'>): WeightPolicy {
   switch (weightPolicy?.type) {
     case undefined:
@@ -12,7 +12,7 @@ export function weightPolicyOf({ weightPolicy }: Pick<VirtualServiceSpec, 'weigh
     case 'CapacityEstimate':
     case 'InFlight': {
       const { type, base, minPercent, maxPercent } = weightPolicy;
-      return { type, ...defined({ base, minPercent, maxPercent }) };
+      return { type, ...omitUndefined({ base, minPercent, maxPercent }) };
     }
     case 'LVSDynamicFeedback':
       return feedbackPolicy(weightPolicy.dynamicFeedback ?? {});
@@ -20,7 +20,7 @@ export function weightPolicyOf({ weightPolicy }: Pick<VirtualServiceSpec, 'weigh
 }
 
 /** Whether a real server's kernel alone can pass the health check, even if the application hangs. */
-export function hasKernelChecks({ healthCheck }: Pick<VirtualServiceSpec, 'healthCheck'>): boolean {
+export function hasKernelOnlyCheck({ healthCheck }: Pick<VirtualServiceSpec, 'healthCheck'>): boolean {
   const { icmp, tcp, udp } = healthCheck ?? {};
   const exchange = tcp ?? udp;
   return icmp !== undefined || (exchange !== undefined && exchange.expect === undefined);
@@ -30,8 +30,8 @@ function feedbackPolicy(spec: NonNullable<WeightPolicySpec['dynamicFeedback']>):
   const { shares, periodSeconds, gain, target, scale, floor, threshold } = spec;
   return {
     type: 'LVSDynamicFeedback',
-    ...defined({ gain, target, scale, floor, threshold }),
-    ...(shares === undefined ? {} : { shares: defined(shares) }),
+    ...omitUndefined({ gain, target, scale, floor, threshold }),
+    ...(shares === undefined ? {} : { shares: omitUndefined(shares) }),
     ...(periodSeconds === undefined ? {} : { periodMs: periodSeconds * 1000 }),
   };
 }
@@ -39,7 +39,7 @@ function feedbackPolicy(spec: NonNullable<WeightPolicySpec['dynamicFeedback']>):
 type Defined<Fields> = { [Name in keyof Fields]?: Exclude<Fields[Name], undefined> };
 
 /** Drops fields that are not set, so that the defaults of `weight` apply. */
-function defined<Fields extends Readonly<Record<string, unknown>>>(fields: Fields): Defined<Fields> {
+function omitUndefined<Fields extends Readonly<Record<string, unknown>>>(fields: Fields): Defined<Fields> {
   return Object.fromEntries(
     Object.entries(fields).filter(([, value]) => value !== undefined),
   ) as Defined<Fields>;

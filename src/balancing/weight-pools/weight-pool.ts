@@ -1,7 +1,7 @@
 import { keepsGroupShares, hasOwnRamp, isRampedByDirectors, type VirtualServiceSpec } from '#api';
 import { isEqualJson, type Problem } from '#base';
 import type { ContainerResources } from '#cluster';
-import { effectiveWeightOf, advisedWeightUnit } from '#plan';
+import { advisedToKernelWeight, advisedWeightUnit } from '#plan';
 import {
   createWeightController,
   type ServerAdvice,
@@ -14,8 +14,8 @@ import {
   type WeightReason,
   type WeightBasis,
 } from '#weight';
-import { firstSampleMs, SourceWatch } from './source-watch.ts';
-import { hasKernelChecks, weightPolicyOf } from './weight-policy-options.ts';
+import { firstSampleMs, LoadSourceMonitor } from './source-watch.ts';
+import { hasKernelOnlyCheck, weightPolicyOf } from './weight-policy-options.ts';
 import { withRemedies } from './weight-remedies.ts';
 
 /** An endpoint, as far as its weight depends on it. */
@@ -42,9 +42,9 @@ export interface PoolServer {
   /** The computed weight that its RealServerSlice has, if any. */
   readonly storedWeight: number | undefined;
   /** Whether it is already in a RealServerSlice, so that directors have it. */
-  readonly isKnown: boolean;
+  readonly isInSlice: boolean;
   /** Whether its address is that of a node, which other pods may use too. */
-  readonly isShared: boolean;
+  readonly isHostNetwork: boolean;
 }
 
 /** The weight of one endpoint for its slice and its status. */
@@ -79,24 +79,24 @@ export class WeightPool {
   readonly #byAddress = new Map<string, PoolServer>();
   readonly createdMs: number;
   /** Weights that were written and are not in `#servers` yet, by name. */
-  readonly #written = new Map<string, number>();
+  readonly #writtenWeights = new Map<string, number>();
   #advice: WeightAdvice | undefined;
   /** Why the metrics of the servers could not be read, until samples arrive again. */
   #metricsFailure: string | undefined;
   #countersFailure: string | undefined;
-  readonly #sourceWatch: SourceWatch;
+  readonly #sourceWatch: LoadSourceMonitor;
   #countsWholePods = false;
 
   constructor(key: string, spec: VirtualServiceSpec, nowMs: number) {
     this.key = key;
     this.#spec = spec;
     this.createdMs = nowMs;
-    this.#sourceWatch = new SourceWatch(spec.weightPolicy);
+    this.#sourceWatch = new LoadSourceMonitor(spec.weightPolicy);
     this.#controller = createWeightController({
       scheduler: spec.scheduler,
       policy: weightPolicyOf(spec),
       virtualService: key,
-      hasKernelChecks: hasKernelChecks(spec),
+      hasKernelChecks: hasKernelOnlyCheck(spec),
       directorsRamp: isRampedByDirectors(spec),
     });
   }
@@ -111,7 +111,7 @@ export class WeightPool {
       spec.scheduler === this.#spec.scheduler &&
       isEqualJson(spec.weightPolicy, this.#spec.weightPolicy) &&
       isRampedByDirectors(spec) === isRampedByDirectors(this.#spec) &&
-      hasKernelChecks(spec) === hasKernelChecks(this.#spec)
+      hasKernelOnlyCheck(spec) === hasKernelOnlyCheck(this.#spec)
     );
   }
 
@@ -132,12 +132,12 @@ export class WeightPool {
     for (const [key, servers] of changed) {
       if (servers.length === 0) this.#servers.delete(key);
       else this.#servers.set(key, servers);
-      for (const { name } of servers) this.#written.delete(name);
+      for (const { name } of servers) this.#writtenWeights.delete(name);
     }
     this.#byAddress.clear();
     for (const server of [...this.#servers.values()].flat()) {
       const otherEntry = this.#byAddress.get(server.address);
-      if (otherEntry === undefined || rankOf(server) >= rankOf(otherEntry))
+      if (otherEntry === undefined || precedenceOf(server) >= precedenceOf(otherEntry))
         this.#byAddress.set(server.address, server);
     }
     this.#updateServers();
@@ -157,7 +157,7 @@ export class WeightPool {
   }
 
   /** Says whether the samples cover all containers of a pod, so that its usage is set against all their limits. */
-  countWholePods(countsWholePods: boolean): void {
+  setCountsWholePods(countsWholePods: boolean): void {
     if (countsWholePods === this.#countsWholePods) return;
     this.#countsWholePods = countsWholePods;
     this.#updateServers();
@@ -188,7 +188,7 @@ export class WeightPool {
     return this.#sourceWatch.fault;
   }
 
-  /** Whether the pool is too new to tell if its missing inputs are only late. */
+  /** Whether some source of load has not delivered yet, and the pool is so new that it may only be late. */
   awaitsSources(nowMs: number): boolean {
     return !this.#sourceWatch.isComplete && nowMs - this.createdMs < 2 * firstSampleMs;
   }
@@ -196,9 +196,9 @@ export class WeightPool {
   /** Computes new advised weights from the load that has been observed so far. */
   tick(nowMs: number): WeightAdvice {
     this.#advice = this.#controller.tick(nowMs);
-    const { missing, weights } = this.#advice;
+    const { missingInputs, weights } = this.#advice;
     const failures = { metricsFailure: this.#metricsFailure, countersFailure: this.#countersFailure };
-    this.#sourceWatch.update({ ...missing, ...failures, servers: weights.size }, nowMs);
+    this.#sourceWatch.update({ ...missingInputs, ...failures, servers: weights.size }, nowMs);
     return this.#advice;
   }
 
@@ -240,8 +240,8 @@ export class WeightPool {
     const reasons: WeightReason[] = [];
     for (const { name } of this.#servers.get(realServerKey) ?? []) {
       const advised = advice.weights.get(name);
-      if (advised?.isChanged !== true || this.#written.get(name) === advised.effectiveWeight) continue;
-      this.#written.set(name, advised.effectiveWeight);
+      if (advised?.isChanged !== true || this.#writtenWeights.get(name) === advised.effectiveWeight) continue;
+      this.#writtenWeights.set(name, advised.effectiveWeight);
       reasons.push(advised.reason);
     }
     if (reasons.length > 0) this.#updateServers();
@@ -281,7 +281,7 @@ export class WeightPool {
     if (configuredWeight === 0)
       return { configuredWeight, advisedWeight: undefined, effectiveWeight: 0, reason: 'ConfiguredZero' };
     if (advised === undefined) {
-      const effectiveWeight = effectiveWeightOf(scheduler, storedWeight ?? startWeight);
+      const effectiveWeight = advisedToKernelWeight(scheduler, storedWeight ?? startWeight);
       return { configuredWeight, advisedWeight: storedWeight, effectiveWeight, reason: 'StartWeight' };
     }
     return {
@@ -298,7 +298,7 @@ export class WeightPool {
       const otherEntry = servers.get(server.name);
       // If a pod has several addresses, one that serves decides.
       if (otherEntry === undefined || (otherEntry.state !== 'Serving' && server.isServing))
-        servers.set(server.name, this.#describe(server));
+        servers.set(server.name, this.#toWeightedServer(server));
     }
     this.#controller.observeRealServers([...servers.values()]);
   }
@@ -307,12 +307,12 @@ export class WeightPool {
     return (this.#countsWholePods ? resources?.ofPod : undefined) ?? resources;
   }
 
-  #describe(server: PoolServer): WeightedRealServer {
-    const { name, startWeight, storedWeight, isKnown, isServing } = server;
+  #toWeightedServer(server: PoolServer): WeightedRealServer {
+    const { name, startWeight, storedWeight, isInSlice, isServing } = server;
     const resources = this.#resourcesOf(server);
     const { scheduler } = this.#spec;
-    const inKernel = isKnown ? effectiveWeightOf(scheduler, storedWeight ?? startWeight) : undefined;
-    const effectiveWeight = this.#written.get(name) ?? inKernel;
+    const inKernel = isInSlice ? advisedToKernelWeight(scheduler, storedWeight ?? startWeight) : undefined;
+    const effectiveWeight = this.#writtenWeights.get(name) ?? inKernel;
     return {
       name,
       title: server.podName ?? server.address,
@@ -330,7 +330,7 @@ export class WeightPool {
  * Several RealServers may list an address, each for other ports. The entry that takes clients counts, and of those, the
  * one that leads to the application instead of a sidecar.
  */
-function rankOf({ isServing, startWeight, resources }: PoolServer): number {
+function precedenceOf({ isServing, startWeight, resources }: PoolServer): number {
   if (!isServing || startWeight === 0) return 0;
   // `isDefault` is false for a container that is not the pod's default one.
   return resources?.isDefault === false ? 1 : 2;

@@ -18,30 +18,30 @@ export function indexPools(pools: Iterable<WeightPool>): PoolsByAddress {
 }
 
 /** The counters of one server: its total and active connections, and the duration of its slowest health check. */
-interface Sums {
+interface ServerCounters {
   total: number;
   active: number;
   probeMs: number | undefined;
 }
 
 /**
- * Turns the counters of one director into readings for each pool: sums over ports and addresses, per pod and virtual
- * service. Connections through another virtual service count too, since they use the same CPU. If pods share the
- * address of a node, only connections through the pool's own virtual service count, because all others may belong to
- * other pods.
+ * Turns the counters of one director into readings for each weight pool. A reading is the sum over the ports and
+ * addresses of one pod in one VirtualService. A pool also gets the connections that reach its pods through other
+ * VirtualServices, since they use the same CPU. The exception is a pod that shares the address of its node: only the
+ * pool's own VirtualService counts, because the other connections may belong to other pods.
  */
-export function readingsOf(
+export function toConnectionReadings(
   { director, document, takenAtMs }: CountersReport,
   pools: PoolsByAddress,
 ): ReadonlyMap<WeightPool, readonly ConnectionReading[]> {
   const readings = new Map<WeightPool, ConnectionReading[]>();
   for (const { virtualService, realServers } of document.services) {
-    const sums = new Map<WeightPool, Map<string, Sums>>();
+    const sums = new Map<WeightPool, Map<string, ServerCounters>>();
     for (const { address, connectionsTotal, active, probeMs } of realServers) {
       for (const pool of pools.get(address) ?? []) {
         const server = pool.addresses.get(address);
-        if (server === undefined || (server.isShared && pool.key !== virtualService)) continue;
-        const sumsByServer = sums.get(pool) ?? new Map<string, Sums>();
+        if (server === undefined || (server.isHostNetwork && pool.key !== virtualService)) continue;
+        const sumsByServer = sums.get(pool) ?? new Map<string, ServerCounters>();
         sums.set(pool, sumsByServer);
         const sum = sumsByServer.get(server.name);
         if (sum === undefined) sumsByServer.set(server.name, { total: connectionsTotal, active, probeMs });

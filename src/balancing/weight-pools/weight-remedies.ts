@@ -30,7 +30,7 @@ export function withRemedies(
 }
 
 function remedyOf(
-  { basis: { reason }, weights, isPanic }: WeightAdvice,
+  { basis: { reason }, weights, hasFewFreshMetrics }: WeightAdvice,
   policy: WeightPolicySpec | undefined,
   servers: readonly Server[],
 ): string | undefined {
@@ -43,11 +43,10 @@ function remedyOf(
   if (reason === 'SlowerThanBefore') return 'If this repeats, use the policy Static or CPULimit.';
   const metrics = metricsOf(policy);
   if (metrics === undefined || reason === 'NoConnectionReadings') return undefined;
-  // `isPanic` means that most servers lack fresh metrics.
-  if (isPanic && metrics.endpoint !== undefined)
+  if (hasFewFreshMetrics && metrics.endpoint !== undefined)
     return `Check that the servers report on port ${metrics.endpoint.port}; the log of a director has the errors.`;
   const isMeasured = [...weights.values()].every(({ metricAgeMs }) => metricAgeMs !== undefined);
-  return reason === 'StartWeight' && isMeasured && !isPanic
+  return reason === 'StartWeight' && isMeasured && !hasFewFreshMetrics
     ? 'So far, there were too few connections, or they used too little CPU.'
     : undefined;
 }
@@ -81,7 +80,8 @@ function describeContainer(
   const chosenContainer = policy?.container;
   const measuredContainers = new Set(
     servers.flatMap(({ resources }) =>
-      // `isDefault` is set only if the pod has several containers.
+      // `isDefault` says whether the measured container is the pod's default one. It is absent if the pod has only one
+      // container.
       resources?.isDefault === undefined ? [] : (resources.container ?? []),
     ),
   );

@@ -1,7 +1,7 @@
 import { findLoadWeightProblem, schedulerTraits } from '#api';
 import { computeStartShares, defaultWeight, toShares } from './member/start-shares.ts';
 import { CpuLimitWeights } from './policies/cpu-limit-weights.ts';
-import { explainAbsent, explainMember } from './explain.ts';
+import { explainMissingWeight, explainMember } from './explain.ts';
 import { LoadBasedWeights } from './policies/load-based-weights.ts';
 import { LvsDynamicFeedback } from './policies/lvs-dynamic-feedback.ts';
 import { PoolMember, type PolicyEngine, type PolicyOutcome } from './member/member.ts';
@@ -40,13 +40,13 @@ export function createWeightController(options: WeightControllerOptions): Weight
 class Controller implements WeightController {
   readonly #options: WeightControllerOptions;
   readonly #engine: PolicyEngine;
-  /** The servers that get an advised weight, by name. Each has a `trace` with the numbers behind its last weight. */
+  /** The servers that get an advised weight, by name. Each has a `weightTrace` with the numbers behind its last weight. */
   readonly #members = new Map<string, PoolMember>();
   /** Known servers that get no advice, and why. */
   readonly #reasonsWithoutAdvice = new Map<string, string>();
   #nowMs = -Infinity;
   #lastStepMs: number | undefined;
-  #isPoolChanged = true;
+  #haveMembersChanged = true;
   #isWeightEdited = false;
   #hasHadMembers = false;
   #advice = initialAdvice;
@@ -73,13 +73,13 @@ class Controller implements WeightController {
         member.server = server;
       } else {
         this.#members.set(server.name, new PoolMember(server, this.#nowMs, this.#hasHadMembers));
-        this.#isPoolChanged = true;
+        this.#haveMembersChanged = true;
       }
     }
     for (const name of this.#members.keys()) {
       if (serving.has(name)) continue;
       this.#members.delete(name);
-      this.#isPoolChanged = true;
+      this.#haveMembersChanged = true;
     }
     if (!this.#hasHadMembers) adoptKernelWeights([...this.#members.values()]);
     this.#hasHadMembers ||= this.#members.size > 0;
@@ -114,7 +114,7 @@ class Controller implements WeightController {
     if (!(nowMs > this.#nowMs)) return this.#advice;
     this.#nowMs = nowMs;
     const isDue = this.#lastStepMs === undefined || nowMs - this.#lastStepMs >= this.#engine.periodMs;
-    if (!isDue && !this.#isPoolChanged && !this.#isWeightEdited) {
+    if (!isDue && !this.#haveMembersChanged && !this.#isWeightEdited) {
       this.#advice = this.#repeat();
       return this.#advice;
     }
@@ -136,7 +136,7 @@ class Controller implements WeightController {
     );
     const outcome =
       members.length === 0
-        ? emptyPool
+        ? noMembersOutcome
         : this.#engine.step({ members, shares, isEdited: this.#isWeightEdited }, nowMs, elapsedMs);
     const weightsInGroups = divideGroupShares(groups, meanEffectiveWeight(scheduler));
     for (const member of members) {
@@ -144,7 +144,7 @@ class Controller implements WeightController {
       member.connections.forgetSilent(nowMs);
     }
     this.#lastStepMs = nowMs;
-    this.#isPoolChanged = this.#isWeightEdited = false;
+    this.#haveMembersChanged = this.#isWeightEdited = false;
     this.#advice = this.#advise(members, currentWeights, outcome);
     return this.#advice;
   }
@@ -153,7 +153,7 @@ class Controller implements WeightController {
     const member = this.#members.get(realServer);
     if (member !== undefined) return explainMember(member, this.#options.policy.type);
     const blocker = this.#reasonsWithoutAdvice.get(realServer);
-    return blocker === undefined ? undefined : explainAbsent(realServer, blocker);
+    return blocker === undefined ? undefined : explainMissingWeight(realServer, blocker);
   }
 
   #advise(
@@ -164,22 +164,22 @@ class Controller implements WeightController {
     const weights = new Map<string, ServerAdvice>();
     let changes = 0;
     for (const [index, member] of members.entries()) {
-      const { trace } = member;
+      const { weightTrace } = member;
       const advised = member.weightInGroup ?? member.advisedWeight ?? defaultWeight;
       const isChanged = advised !== currentWeights[index];
       if (isChanged) changes++;
       weights.set(member.server.name, {
         effectiveWeight: advised,
         isChanged,
-        reason: trace.reason,
-        capacityEstimate: trace.estimate,
+        reason: weightTrace.reason,
+        capacityEstimate: weightTrace.estimate,
         // `drain` and `backoff` lower the weight during and after a backlog, and `confirmed` lowers it for slow
         // responses.
-        inFlightFactor: trace.drain * trace.backoff * trace.confirmed,
-        metricAgeMs: trace.metricAgeMs,
+        inFlightFactor: weightTrace.drain * weightTrace.backoff * weightTrace.confirmed,
+        metricAgeMs: weightTrace.metricAgeMs,
       });
     }
-    const { reason, isFromLoad, isPanic, missing = {} } = outcome;
+    const { reason, isFromLoad, hasFewFreshMetrics, missing: missingInputs = {} } = outcome;
     const failure =
       this.#metricsFailure === undefined ? '' : ` The metric source failed: ${this.#metricsFailure}.`;
     const basis = { isFromLoad, reason, message: outcome.message + failure };
@@ -187,9 +187,9 @@ class Controller implements WeightController {
     return {
       weights,
       changes,
-      isPanic,
+      hasFewFreshMetrics,
       basis,
-      missing,
+      missingInputs,
       warnings,
       rejectedInputs: countRejectedInputs(members),
     };
@@ -212,7 +212,10 @@ class Controller implements WeightController {
     const { scheduler, policy } = this.#options;
     // Only `wrr` reads a weight as a number of turns in a round.
     if (schedulerTraits(scheduler)?.weight !== 'Turns' || policy.type === 'Static') return [];
-    const arrivalsPerSecond = members.reduce((sum, { trace }) => sum + trace.arrivalsPerSecond, 0);
+    const arrivalsPerSecond = members.reduce(
+      (sum, { weightTrace }) => sum + weightTrace.arrivalsPerSecond,
+      0,
+    );
     const connectionsPerRound = members.reduce((sum, { advisedWeight = 0 }) => sum + advisedWeight, 0);
     if (arrivalsPerSecond === 0 || connectionsPerRound / arrivalsPerSecond <= maxRoundSeconds) return [];
     return [
@@ -225,7 +228,9 @@ class Controller implements WeightController {
 function createEngine({
   policy,
   scheduler,
+  // Whether a server's kernel alone replies to the health check, which then says nothing about the program's speed.
   hasKernelChecks = false,
+  // Whether the directors ramp up new servers themselves, so that the advised weights need no ramp.
   directorsRamp = false,
   countsRequests = false,
 }: WeightControllerOptions): PolicyEngine {
@@ -246,7 +251,7 @@ function createEngine({
     directorsRamp,
     countsRequests,
     countsConnections: !isRoundRobin,
-    countsClosed: schedulerTraits(scheduler)?.countsInactive === true,
+    countsInactive: schedulerTraits(scheduler)?.countsInactive === true,
   });
 }
 
@@ -297,19 +302,19 @@ const maxPendingRejections = 64;
  */
 const maxRoundSeconds = 1;
 
-const emptyPool: PolicyOutcome = {
+const noMembersOutcome: PolicyOutcome = {
   reason: 'StartWeight',
   isFromLoad: false,
-  isPanic: false,
+  hasFewFreshMetrics: false,
   message: 'No real server is serving.',
 };
 
 const initialAdvice: WeightAdvice = {
   weights: new Map(),
   changes: 0,
-  isPanic: false,
+  hasFewFreshMetrics: false,
   basis: { isFromLoad: false, reason: 'StartWeight', message: 'Nothing was observed yet.' },
-  missing: {},
+  missingInputs: {},
   warnings: [],
   rejectedInputs: noRejectedInputs,
 };

@@ -40,7 +40,7 @@ export interface InFlightPolicy extends BasePolicy {
  * The coefficients of the inputs in the aggregate load, which the authors of LVS call R1 to R6. They are divided by
  * their sum.
  */
-export interface LoadShares {
+export interface LoadCoefficients {
   /** R1: new connections in the period, relative to the mean of the pool. @default 0.1 */
   readonly input: number;
   /** R2: CPU utilisation. @default 0.4 */
@@ -58,7 +58,7 @@ export interface LoadShares {
 /** The formula of the authors of LVS: w += A * cbrt(target - aggregate load), between two limits. */
 export interface LvsDynamicFeedbackPolicy {
   readonly type: 'LVSDynamicFeedback';
-  readonly shares?: Partial<LoadShares>;
+  readonly shares?: Partial<LoadCoefficients>;
   /** The gain, `A` in the formula. @default 5 */
   readonly gain?: number;
   /** The aggregate load at which a weight stays. @default 0.95 */
@@ -76,7 +76,7 @@ export interface LvsDynamicFeedbackPolicy {
 export type WeightPolicy =
   StaticPolicy | CpuLimitPolicy | CapacityEstimatePolicy | InFlightPolicy | LvsDynamicFeedbackPolicy;
 
-export const defaultLoadShares: LoadShares = {
+export const defaultLoadCoefficients: LoadCoefficients = {
   input: 0.1,
   cpu: 0.4,
   disk: 0.1,
@@ -85,8 +85,8 @@ export const defaultLoadShares: LoadShares = {
   response: 0.2,
 };
 
-export function completeLoadShares(shares: Partial<LoadShares> = {}): LoadShares {
-  return { ...defaultLoadShares, ...shares };
+export function completeLoadCoefficients(shares: Partial<LoadCoefficients> = {}): LoadCoefficients {
+  return { ...defaultLoadCoefficients, ...shares };
 }
 
 /**

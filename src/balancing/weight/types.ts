@@ -34,7 +34,7 @@ export interface WeightedRealServer {
   readonly title?: string;
   /** The configured weight, 0..1000. With 0 it gets no advice. @default 100 */
   readonly configuredWeight?: number;
-  /** Servers of one group keep the sum of their configured shares. @default none */
+  /** Servers of one group together keep the share of the total weight that is configured for them. @default none */
   readonly group?: string | undefined;
   /** The CPU limit of the pod in cores, if it declares one. */
   readonly cpuLimitCores?: number;
@@ -168,9 +168,9 @@ export interface WeightAdvice {
   /** How many of them have to be written. */
   readonly changes: number;
   /** Whether fewer than half of the servers have fresh metrics, so that the estimates are frozen. */
-  readonly isPanic: boolean;
+  readonly hasFewFreshMetrics: boolean;
   readonly basis: WeightBasis;
-  readonly missing: MissingInputs;
+  readonly missingInputs: MissingInputs;
   /** Messages for users on why the weights have less effect than they could. */
   readonly warnings: readonly string[];
   /** The number of samples and readings rejected since the previous advice, by reason. */

@@ -1,14 +1,19 @@
 import type { DirectorStatus, AddressPoolResource } from '#api';
 import { isEqualJson, memoizeWith, type IpAddress } from '#base';
-import { listForeignAddresses, findUnannouncedPool, type DirectorFacts, type UnannouncedPool } from '#plan';
+import {
+  listForeignAddresses,
+  findPoolWithoutAnnounce,
+  type DirectorFacts,
+  type PoolWithoutAnnounce,
+} from '#plan';
 import type { LiveDirector } from '../directors/live-directors.ts';
 
 /**
- * A VIP that another host on the network uses too, as a director reports it. `UnannouncedPool` names the VIP's pool if
+ * A VIP that another host on the network uses too, as a director reports it. `PoolWithoutAnnounce` names the VIP's pool if
  * that has no `announce`, in which case the other host is probably a director.
  */
 export type AddressInUse = DirectorStatus['addressesInUse'][number] &
-  UnannouncedPool & { readonly director: string };
+  PoolWithoutAnnounce & { readonly director: string };
 
 type NetworkFacts = Pick<DirectorFacts, 'addressesOfOthers' | 'unservableAddresses'>;
 
@@ -46,7 +51,7 @@ export function reportsByAddress(
     directors.flatMap(({ name, addressesInUse }) =>
       addressesInUse.map((report) => ({
         ...report,
-        ...(directors.length > 1 && findUnannouncedPool(pools, report.ip)),
+        ...(directors.length > 1 && findPoolWithoutAnnounce(pools, report.ip)),
         director: name,
       })),
     ),

@@ -19,11 +19,11 @@ import {
   compilePools,
   computeDesiredState,
   describeDesired,
-  wasOfNode,
+  wasNodeAddress,
   type Allocations,
   type DesiredState,
   type EndpointCounts,
-  type IsDown,
+  type IsServerDown,
   type RealServerSummary,
   type Rejection,
   type VirtualServiceSummary,
@@ -78,7 +78,7 @@ export function assignAddresses(
   stored: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
-  isDown?: IsDown,
+  isDown?: IsServerDown,
 ): AssignedAddresses {
   const { view, startingAllocations, claims, origins, wakeAtMs: waitsUntilMs } = prepare(stored, last, nowMs);
   const releases = describeReleases(startingAllocations.addresses, view, last?.releases, nowMs);
@@ -125,7 +125,7 @@ export function assignAddresses(
       const key = objectKey(holder);
       const specOnly = specs.get(key);
       if (specOnly === undefined) return undefined;
-      if (key === firstToRelease && !requestMatcher().keeps(specOnly, ip)) return false;
+      if (key === firstToRelease && !requestMatcher().keepsAddress(specOnly, ip)) return false;
       const summary = virtualServices.get(key);
       if (summary?.resource !== undefined) return summary.vips.some((vip) => vip.ip === ip);
       // A service loses the address of a node when the pool no longer offers it. It keeps the address while only the
@@ -133,9 +133,9 @@ export function assignAddresses(
       const isNodeMissing =
         summary?.rejections.some(({ reason }) => reason === 'AddressNotOfNode') &&
         listNodeAddresses(specsOf(view.addressPools)).includes(ip);
-      if (wasOfNode(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
+      if (wasNodeAddress(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
-      return requestMatcher().keeps(specOnly, ip) ? undefined : false;
+      return requestMatcher().keepsAddress(specOnly, ip) ? undefined : false;
     },
   });
   // Records that a new leader creates from statuses carry the mark `adopting` until all of them are stored.
@@ -184,12 +184,12 @@ function prepare(
   const pools = compilePools(specsOf(view.addressPools), view.namespaceLabels);
   const input = { view, records, pools, owners: new OwnerClaims(view.addressOwners, records, pools), nowMs };
   const firstAddresses = chooseFirstAddresses(input);
-  const members = findSharingMembers(view, last?.claims.members);
+  const sharingMembers = findSharingMembers(view, last?.claims.sharingMembers);
   // An address that a VirtualService has left passes at once to its successor in the namespace, as after a rename.
   const addresses = passToSuccessors({ ...input, view: firstAddresses.view });
   return {
     ...firstAddresses,
-    claims: keepIfEqual(last?.claims, { ...firstAddresses.claims, members }),
+    claims: keepIfEqual(last?.claims, { ...firstAddresses.claims, sharingMembers }),
     startingAllocations: addresses === records ? allocations : { ...allocations, addresses },
   };
 }
@@ -234,7 +234,7 @@ function computeDesired(
     facts: addNetworkFacts(view.facts, view.directors),
     allocations,
     releases,
-    addressClaims: claims,
+    wantedAddresses: claims,
     otherAddresses: view.otherAddresses,
     lastAccepted: { virtualServices: inForce, realServers: [], addressPools: [] },
   });

@@ -4,7 +4,7 @@ import {
   AddressRequestMatcher,
   compareByAge,
   doPortsOverlap,
-  type AddressClaims,
+  type WantedAddresses,
   type AddressRecords,
   type Pools,
 } from '#plan';
@@ -32,7 +32,7 @@ export interface FirstAddresses {
    * For `plan`: the addresses that pools must not give to other objects (`reserved`), those that clients know
    * (`published`), and why a VirtualService must not get an address yet (`waiting`).
    */
-  readonly claims: Omit<AddressClaims, 'members'>;
+  readonly claims: Omit<WantedAddresses, 'sharingMembers'>;
   /** The wall-clock time at which a VirtualService stops waiting for a restore. */
   readonly wakeAtMs: number | undefined;
 }

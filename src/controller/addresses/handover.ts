@@ -105,7 +105,7 @@ function createHasLeftTest({
     return (
       holder.releasedAt !== undefined &&
       storedStatus(service.entry.object).status.addresses.every((address) => address.ip !== ip) &&
-      !(requestMatcher ??= new AddressRequestMatcher(records, pools)).keeps(service.specOnly, ip)
+      !(requestMatcher ??= new AddressRequestMatcher(records, pools)).keepsAddress(service.specOnly, ip)
     );
   };
 }

@@ -13,7 +13,7 @@ import {
   compilePools,
   createAddressPolicy,
   effectiveVirtualService,
-  type AddressClaims,
+  type WantedAddresses,
   type AddressRecords,
   type Allocations,
 } from '#plan';
@@ -34,9 +34,9 @@ export interface LeaderState {
   readonly releases: ReadonlyMap<string, string>;
   /**
    * The addresses that Services and Gateways ask for or have had, beyond those in the specs of their VirtualServices.
-   * It is the value for `DesiredStateInput.addressClaims`.
+   * It is the value for `DesiredStateInput.wantedAddresses`.
    */
-  readonly claims: AddressClaims;
+  readonly claims: WantedAddresses;
   readonly virtualServices: ReadonlyMap<ObjectKey, ServiceState>;
 }
 

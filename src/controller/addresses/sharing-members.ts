@@ -1,4 +1,4 @@
-import type { AddressClaims } from '#plan';
+import type { WantedAddresses } from '#plan';
 import type { ClusterView } from '../stores/cluster-view.ts';
 import { storedStatus } from './stored-status.ts';
 
@@ -10,8 +10,8 @@ import { storedStatus } from './stored-status.ts';
  */
 export function findSharingMembers(
   { virtualServices }: ClusterView,
-  last: AddressClaims['members'] = {},
-): AddressClaims['members'] {
+  last: WantedAddresses['sharingMembers'] = {},
+): WantedAddresses['sharingMembers'] {
   const members: Record<string, string> = {};
   for (const { entry, specOnly } of virtualServices) {
     const { addresses } = specOnly.spec;

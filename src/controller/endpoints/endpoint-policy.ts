@@ -1,7 +1,7 @@
 import { assert, Caches, isSameList, type IpAddress } from '#base';
 import {
   createServerPolicy,
-  selectorAdmissions,
+  listSelectorAdmissions,
   type ServerCandidate,
   type ServerPolicy,
   type ServerPolicyInput,
@@ -40,7 +40,7 @@ export class EndpointPolicies {
 
   /**
    * Takes the input of a new decision. Of the namespaces' labels, only one thing counts: which namespaces the selectors
-   * of the pools admit (`selectorAdmissions`).
+   * of the pools admit (`listSelectorAdmissions`).
    * @returns whether endpoints that were already validated must be validated again
    */
   update({ facts, addressPools, namespaceLabels, lacksAddressPools }: ServerPolicyInput): boolean {
@@ -50,8 +50,8 @@ export class EndpointPolicies {
       before.input.lacksAddressPools === lacksAddressPools &&
       isSameList(before.input.addressPools, addressPools) &&
       isSameList(
-        selectorAdmissions(addressPools, before.input.namespaceLabels, this.#caches),
-        selectorAdmissions(addressPools, namespaceLabels, this.#caches),
+        listSelectorAdmissions(addressPools, before.input.namespaceLabels, this.#caches),
+        listSelectorAdmissions(addressPools, namespaceLabels, this.#caches),
       )
     )
       return false;

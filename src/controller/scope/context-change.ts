@@ -1,6 +1,6 @@
 import { maxAddressRoles } from '#api';
 import { isEqualJson, isSameList, type IpAddress } from '#base';
-import { selectorAdmissions } from '#plan';
+import { listSelectorAdmissions } from '#plan';
 import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
 import type { AbsentDirector } from '../directors/absent-directors.ts';
 import { hasProgrammed, type LiveDirector, type ProgrammedKind } from '../directors/live-directors.ts';
@@ -17,7 +17,7 @@ export function affectsAllAddresses(before: DecisionContext, after: DecisionCont
   const specsOf = ({ addressPools }: ClusterContext) => addressPools.map(({ specOnly }) => specOnly);
   // Of the namespaces' labels, only one thing counts: which namespaces the selectors of the pools admit.
   const admissionsOf = (context: ClusterContext) =>
-    selectorAdmissions(specsOf(context), context.namespaceLabels);
+    listSelectorAdmissions(specsOf(context), context.namespaceLabels);
   const factsOf = ({ facts, directors }: ClusterContext) => addNetworkFacts(facts, directors);
   return !(
     isSameList(specsOf(before), specsOf(after)) &&

@@ -5,7 +5,7 @@
 import { virtualAddressName } from '#api';
 import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
 import type { GatewayRecord, ServiceRecord } from '#cluster';
-import { compilePools, wasOfNode, type Pools } from '#plan';
+import { compilePools, wasNodeAddress, type Pools } from '#plan';
 import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readAnnotations, splitList } from './annotations.ts';
 
@@ -17,7 +17,8 @@ export function isNodeAddress(text: string, kinds: TrackedKinds): boolean {
   const ip = tryParseIpAddress(text);
   const record = ip && kinds.virtualAddresses.store.get(virtualAddressName(ip));
   return (
-    wasOfNode(record?.spec) || readPools('', kinds).nodeAddresses.some((nodeAddress) => nodeAddress === ip)
+    wasNodeAddress(record?.spec) ||
+    readPools('', kinds).nodeAddresses.some((nodeAddress) => nodeAddress === ip)
   );
 }
 

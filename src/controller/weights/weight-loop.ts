@@ -33,7 +33,7 @@ import type { ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
 import {
   explainPool,
   indexPools,
-  readingsOf,
+  toConnectionReadings,
   reportedSamples,
   WeightMetrics,
   WeightPool,
@@ -301,7 +301,8 @@ export class WeightLoop {
 
   #observeCounters(report: CountersReport): void {
     this.#index ??= indexPools(this.#pools.values());
-    for (const [pool, readings] of readingsOf(report, this.#index)) pool.observeConnections(readings);
+    for (const [pool, readings] of toConnectionReadings(report, this.#index))
+      pool.observeConnections(readings);
     if (report.document.reports.length === 0) return;
     for (const pool of this.#pools.values()) pool.observeMetrics(reportedSamples(report, pool));
   }
@@ -388,9 +389,9 @@ export class WeightLoop {
       startWeight: spec.weight,
       storedWeight: stored?.advisedWeight ?? stored?.weight,
       // Whether the slices have it already, so that it is not new.
-      isKnown: stored !== undefined,
+      isInSlice: stored !== undefined,
       // A pod on the host network shares its address with other pods.
-      isShared: record?.isHostNetwork === true,
+      isHostNetwork: record?.isHostNetwork === true,
     };
   }
 }

@@ -1,7 +1,7 @@
 import { objectKey, type IpAddress } from '#base';
 import { textResponse, type Page } from '#http-server';
 import type { ProbeRecord } from '#health';
-import type { AgentReport } from '#load-sources';
+import type { PolledServerReport } from '#load-sources';
 import { formatEntry } from '#plan';
 import type { TrafficSnapshot } from './traffic-reader.ts';
 
@@ -35,13 +35,13 @@ export interface CountersDocument {
     readonly realServers: readonly RealServerCounters[];
   }[];
   /** The load reports of real servers. Their `atMs` uses the same clock as `monotonicMs`. */
-  readonly agents?: readonly AgentReport[];
+  readonly agents?: readonly PolledServerReport[];
 }
 
 /** The data from which `/v1/counters` is built. */
 export interface CountersSource {
   readonly traffic: TrafficSnapshot;
-  readonly reports: readonly AgentReport[];
+  readonly reports: readonly PolledServerReport[];
   readonly syncGroup?: string | undefined;
   /** Returns the last health check result of a real server, keyed by `formatEntry`. */
   readonly recordOf: (entry: string) => Pick<ProbeRecord, 'outcome' | 'latencyMs'> | undefined;

@@ -110,12 +110,12 @@ const states = ['up', 'down', 'new', 'flapping', 'held', 'standby'] as const;
 type ServerState = (typeof states)[number];
 
 /**
- * Provides the metrics of each IPVS service. `base` is the service as the objects describe it, before health checks.
+ * Provides the metrics of each IPVS service. `declared` is the service as the objects describe it, before health checks.
  */
 function provideServices(metrics: HealthMetrics, readStats: ReadStats): void {
   const flagSeries = function* (value: (health: ServiceHealth) => boolean): Series<ServiceLabel> {
     for (const [key, health] of readStats()?.memory.services ?? [])
-      yield [serviceLabels(health.base.owner, key), value(health) ? 1 : 0];
+      yield [serviceLabels(health.declared.owner, key), value(health) ? 1 : 0];
   };
   metrics.provideSeries('lvs_director_virtual_service_quorum_lost', () =>
     flagSeries(({ counts, isQuorumMet }) => counts.total > 0 && !isQuorumMet),
@@ -128,9 +128,9 @@ function provideServices(metrics: HealthMetrics, readStats: ReadStats): void {
   );
   metrics.provideSeries('lvs_director_virtual_service_checked_real_servers', function* () {
     for (const [key, health] of readStats()?.memory.services ?? []) {
-      const text = serviceLabels(health.base.owner, key);
+      const text = serviceLabels(health.declared.owner, key);
       const counts = countStates(health);
-      const hasStandbys = health.base.policy.expectedUp !== undefined;
+      const hasStandbys = health.declared.policy.expectedUp !== undefined;
       for (const state of states)
         if (hasStandbys || state !== 'standby') yield [withLabels(text, { state }), counts[state]];
     }
@@ -138,9 +138,9 @@ function provideServices(metrics: HealthMetrics, readStats: ReadStats): void {
 }
 
 /** Counts checked real servers by state. Servers with weight 0, such as draining ones, may be down and are skipped. */
-function countStates({ base, servers, standbys }: ServiceHealth): Readonly<Record<ServerState, number>> {
+function countStates({ declared, servers, standbys }: ServiceHealth): Readonly<Record<ServerState, number>> {
   const counts = { up: 0, down: 0, new: 0, flapping: 0, held: 0, standby: 0 };
-  for (const [key, server] of base.realServers) {
+  for (const [key, server] of declared.realServers) {
     const health = servers.get(key);
     if (health?.checkState === undefined || server.isSorry || server.config.weight === 0) continue;
     counts[standbys.has(key) ? 'standby' : stateOf(health, health.checkState)]++;
@@ -165,9 +165,9 @@ interface LabelledServer {
 }
 
 function* listServers(stats: HealthStats | undefined): Generator<LabelledServer> {
-  for (const [key, { base, servers }] of stats?.memory.services ?? []) {
-    const serviceLabelText = serviceLabels(base.owner, key);
-    for (const [serverKey, { check }] of base.realServers) {
+  for (const [key, { declared, servers }] of stats?.memory.services ?? []) {
+    const serviceLabelText = serviceLabels(declared.owner, key);
+    for (const [serverKey, { check }] of declared.realServers) {
       const health = servers.get(serverKey);
       if (check === undefined || health === undefined) continue;
       const buildLabels = () => withLabels(serviceLabelText, { real_server: serverKey });

@@ -62,9 +62,15 @@ export class EvidenceWatch {
     const { timers, logger } = options;
     this.#traffic = new TrafficWatch(options);
     this.#capacityWatch = new CapacityWatch(options);
-    const onCheckStates = (): void => this.#logErrors(() => this.#publish());
+    const onCheckStatesChanged = (): void => this.#logErrors(() => this.#publish());
     this.#prober = new VipProber(
-      new Checker({ timers, logger, onCheckStates, nowMs: sharedNowMs, startWorker: startProbeWorker }),
+      new Checker({
+        timers,
+        logger,
+        onCheckStatesChanged,
+        nowMs: sharedNowMs,
+        startWorker: startProbeWorker,
+      }),
     );
   }
 

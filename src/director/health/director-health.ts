@@ -33,18 +33,18 @@ import type { IpvsTable } from '#ipvs';
 import {
   applyHealth,
   describeChecks,
-  describeFormerHealth,
+  inheritCheckStates,
   hasProbeRoute,
   isSameChecks,
   listCheckedServers,
-  listMovingServers,
+  listRegroupedEntries,
   noHealthMemory,
   serviceOfEntry,
   type CheckedServer,
   type DesiredState,
   type DesiredVirtualService,
   type HealthMemory,
-  type HealthView,
+  type HealthObservations,
 } from '#plan';
 import type { CheckReferences, ReferenceProblem, ReferenceUse } from './check-references.ts';
 import { RefusingServers, type RefusingServersOptions } from './refusing-servers.ts';
@@ -163,7 +163,7 @@ export class DirectorHealth {
     return this.#state.memory;
   }
 
-  readonly #stateOf: HealthView['stateOf'] = (entry) =>
+  readonly #stateOf: HealthObservations['stateOf'] = (entry) =>
     this.#awaitingRoute.get(entry) ?? this.#options.checkStates.stateOf(entry);
 
   /**
@@ -182,14 +182,17 @@ export class DirectorHealth {
     const servicesWithResults = checkStates.takeChanged()?.map(serviceOfEntry);
     const servicesWithEdits = this.#updateChecks(desired, table, caches);
     const now = nowMs();
-    const view: HealthView = {
+    const view: HealthObservations = {
       stateOf: this.#stateOf,
-      weightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
+      kernelWeightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
       isUplinkDown,
       wasIsolated,
     };
     const changed = servicesWithResults && new Set([...servicesWithResults, ...servicesWithEdits]);
-    const result = applyHealth({ desired, view, memory: this.#state.memory, changed, nowMs: now }, caches);
+    const result = applyHealth(
+      { desired, observations: view, memory: this.#state.memory, changed, nowMs: now },
+      caches,
+    );
     const { memory } = result;
     const isProberLate = this.#isProberLate(now);
     this.#transitions.compare(this.#state.memory, memory);
@@ -257,7 +260,7 @@ export class DirectorHealth {
       ({ serviceKey }) => !services.has(serviceKey),
     );
     // A change of `portGrouping` replaces the IPVS services. Their servers then start as healthy as they were.
-    const inheritedStates = describeFormerHealth(serversOfRemovedServices, this.#stateOf);
+    const inheritedStates = inheritCheckStates(serversOfRemovedServices, this.#stateOf);
     for (const entry of goneEntries) {
       this.#awaitingRoute.delete(entry);
       this.#unresolvedChecks.delete(entry);
@@ -265,10 +268,10 @@ export class DirectorHealth {
     const { wasIsolated } = this.#options;
     const isFirst = last === undefined;
     // The servers that still get clients from an IPVS service that a change of `portGrouping` replaces.
-    const regroupedEntries = new Set(isFirst ? listMovingServers(table, desired) : []);
+    const regroupedEntries = new Set(isFirst ? listRegroupedEntries(table, desired) : []);
     const describedChecks = describeChecks([...checked.values()], table, isFirst, {
-      former: inheritedStates,
-      moving: regroupedEntries,
+      formerHealth: inheritedStates,
+      movingEntries: regroupedEntries,
       wasIsolated,
     });
     const checks = describedChecks.flatMap((described) => {
@@ -384,7 +387,7 @@ export function openDirectorHealth(options: {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
-  readonly onCheckStates: () => void;
+  readonly onCheckStatesChanged: () => void;
   readonly host: RefusingServersOptions['host'];
   readonly scripts?: readonly ScriptSpec[] | undefined;
   readonly references?: CheckReferences | undefined;
@@ -397,7 +400,7 @@ export function openDirectorHealth(options: {
       ...options,
       nowMs: sharedNowMs,
       connect: createTcpProbe(timers),
-      onChange: options.onCheckStates,
+      onChange: options.onCheckStatesChanged,
     }),
     checkStates: checker,
     nowMs: sharedNowMs,

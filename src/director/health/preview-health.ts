@@ -4,7 +4,13 @@
 import { emptyMap } from '#base';
 import { firstCheckState, type CheckState } from '#health/pure';
 import type { IpvsTable, RealServerKey } from '#ipvs';
-import { formatEntry, isNatServer, canTakeOutRefusing, takeOutRefusing, type DesiredState } from '#plan';
+import {
+  formatEntry,
+  isNatServer,
+  canTakeOutRefusing,
+  takeOutRefusingServers,
+  type DesiredState,
+} from '#plan';
 import { maxProbedPorts, portProbeMs, toReply, type ClosedPortsOptions } from './closed-ports.ts';
 import { DirectorHealth, createFixedChecker } from './director-health.ts';
 
@@ -34,7 +40,8 @@ export function previewHealth(nowMs: () => number, refusing: RefusingEntries = e
       },
     },
     refusing: {
-      apply: (desired, caches) => takeOutRefusing(desired, { refusals, hasDroppedResets: false }, caches),
+      apply: (desired, caches) =>
+        takeOutRefusingServers(desired, { refusals, hasDroppedResets: false }, caches),
       canDropReset: () => Promise.resolve(false),
       close: () => {},
     },

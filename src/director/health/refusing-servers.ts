@@ -13,10 +13,10 @@ import { formatRealServerKey, formatVirtualServiceKey, type RealServerKey } from
 import {
   isNatServer,
   canTakeOutRefusing,
-  takeOutRefusing,
+  takeOutRefusingServers,
   type DesiredState,
   type DesiredVirtualService,
-  type WithoutRefusing,
+  type RefusalResult,
 } from '#plan';
 import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
@@ -83,10 +83,14 @@ export class RefusingServers {
    * Returns the desired state with weight 0 for the servers whose port is closed.
    * @param desired with the results of health checks applied
    */
-  apply(desired: DesiredState, caches: Caches): WithoutRefusing {
+  apply(desired: DesiredState, caches: Caches): RefusalResult {
     this.#desired = desired;
     const hasDroppedResets = this.#cancelRetryWait !== undefined;
-    return takeOutRefusing(desired, { refusals: this.#closedPorts.refusals, hasDroppedResets }, caches);
+    return takeOutRefusingServers(
+      desired,
+      { refusals: this.#closedPorts.refusals, hasDroppedResets },
+      caches,
+    );
   }
 
   /**

@@ -1,7 +1,7 @@
 import type { ObjectRef } from '#api';
 import { formatTime, listEdits } from '#base';
 import { isSwitchServer } from '#cluster';
-import { isDeclined } from '#health/pure';
+import { isDecliningClients } from '#health/pure';
 import {
   describeFailure,
   describeServerCheck,
@@ -37,7 +37,7 @@ const expectedFailure = { type: 'Normal', message: undefined } as const;
 
 /**
  * Finds the transitions of servers and services from one reconcile to the next. A service has its quorum while enough
- * of its servers are up. In panic mode (`isPanicking`), so few are up that the health checks are ignored. The `base` of
+ * of its servers are up. In panic mode (`isPanicking`), so few are up that the health checks are ignored. The `declared` of
  * a `ServiceHealth` is the service as the objects declare it.
  */
 export class HealthTransitions {
@@ -76,7 +76,7 @@ export class HealthTransitions {
     if (isLost) this.#withoutQuorum.add(key);
     else this.#withoutQuorum.delete(key);
     const transition = describeService(key, health, isLost ? 'QuorumLost' : 'QuorumRegained');
-    const servers = [...health.base.realServers.values()];
+    const servers = [...health.declared.realServers.values()];
     const isSwitchStarting = last?.isQuorumMet !== true && servers.some(({ owner }) => isSwitchServer(owner));
     yield isSwitchStarting ? { ...transition, ...expectedFailure } : transition;
   }
@@ -132,19 +132,19 @@ function isProbed({ servers, counts }: ServiceHealth): boolean {
 function* compareServers(
   ipvsService: string,
   last: ServiceHealth | undefined,
-  { base, servers }: ServiceHealth,
+  { declared, servers }: ServiceHealth,
 ): Generator<Transition> {
   for (const [realServer, health] of servers) {
     const previous = last?.servers.get(realServer);
     const state = stateOf(health);
     // A new server that starts as up has not changed.
     if (state === 'Unprobed' || state === (previous === undefined ? 'Up' : stateOf(previous))) continue;
-    const server = base.realServers.get(realServer);
+    const server = declared.realServers.get(realServer);
     if (server === undefined) continue;
     const { cause, ...transition } =
       state === 'Up'
         ? describeUp(server)
-        : describeDown(server, health, base.policy.expectedUp !== undefined);
+        : describeDown(server, health, declared.policy.expectedUp !== undefined);
     // A server that comes up at its first probe is only logged, because such events would crowd out the others.
     // `isProven` means that a probe has already decided the server's state.
     const isEvent = state === 'Down' || previous?.checkState?.isProven === true;
@@ -152,7 +152,7 @@ function* compareServers(
     const reason = state === 'Down' ? health.checkState?.reason : undefined;
     const keys = { ipvsService, realServer, cause, ...(reason !== undefined && { reason }) };
     const isSwitchStarting = previous?.isUp !== true && state === 'Down' && isSwitchServer(server.owner);
-    yield { ...transition, owner: base.owner, message, keys, ...(isSwitchStarting && expectedFailure) };
+    yield { ...transition, owner: declared.owner, message, keys, ...(isSwitchStarting && expectedFailure) };
   }
 }
 
@@ -172,7 +172,7 @@ function describeDown(
   // Two failures are expected, and are no warning: that of a terminating pod, and that of a database primary that has
   // become a replica (a standby), which responds to the check that it wants no clients.
   const isLeaving = server.intent !== 'Serving' && server.intent !== 'Drained' && !server.isSorry;
-  const isExpected = isLeaving || (hasStandbys && isDeclined(health.checkState?.reason));
+  const isExpected = isLeaving || (hasStandbys && isDecliningClients(health.checkState?.reason));
   const cause = describeFailure(server, health) ?? 'it has failed too often';
   return {
     type: isExpected ? 'Normal' : 'Warning',
@@ -191,14 +191,14 @@ const serviceTransitions = {
 
 function describeService(
   ipvsService: string,
-  { base, counts, isSorryServing }: ServiceHealth,
+  { declared, counts, isSorryServing }: ServiceHealth,
   reason: keyof typeof serviceTransitions,
 ): Transition {
   const [type, line] = serviceTransitions[reason];
   const sorry = isSorryServing ? '; the backup or sorry server takes over' : '';
   const cause = `${counts.up} of ${counts.total} real servers are up${sorry}`;
   const message = `${ipvsService}: ${line}: ${cause}.`;
-  return { owner: base.owner, type, reason, message, line, keys: { ipvsService, cause } };
+  return { owner: declared.owner, type, reason, message, line, keys: { ipvsService, cause } };
 }
 
 /** The text for each reason of a drain, as a clause without a full stop. */

@@ -23,12 +23,12 @@ import type { ClusterFacts, DirectorFacts, Uplink } from '#plan';
 
 /**
  * What the director has observed of its host, together with its configuration. `knownUplinks` includes the uplinks that
- * are down, `defaultDevices` are the interfaces of the default route, and `stateRules` says how firewalls treat the
+ * are down, `defaultDevices` are the interfaces of the default route, and `conntrackStateRules` says how firewalls treat the
  * states of conntrack. `hasOtherFirewall` means a firewall that our iptables rules cannot override.
  */
 export interface FactsInput extends Pick<
   DirectorFacts,
-  'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall' | 'stateRules'
+  'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall' | 'conntrackStateRules'
 > {
   readonly links: readonly ObservedLink[];
   readonly addresses: readonly ObservedAddress[];
@@ -120,16 +120,16 @@ export function computeFacts(input: FactsInput): DirectorFacts {
 function describeFirewalls({
   configuration,
   denyingChains,
-  stateRules,
+  conntrackStateRules,
   hasOtherFirewall,
 }: FactsInput): Partial<DirectorFacts> {
   if (configuration.firewall === 'Manage' || denyingChains.every((chain) => chain.endsWith('PREROUTING')))
-    return { denyingChains, stateRules, hasOtherFirewall };
+    return { denyingChains, conntrackStateRules, hasOtherFirewall };
   return {
     denyingChains,
-    stateRules: [...(stateRules ?? []), 'DropsInvalid'],
+    conntrackStateRules: [...(conntrackStateRules ?? []), 'DropsInvalid'],
     hasOtherFirewall: true,
-    leavesFirewall: true,
+    leavesFirewallAlone: true,
   };
 }
 

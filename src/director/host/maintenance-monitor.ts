@@ -2,7 +2,7 @@ import { keepIfEqual, type IpAddress } from '#base';
 import type { IpvsTable, ProcConnections } from '#ipvs';
 import {
   formatEntry,
-  isServedAnywhere,
+  survivesDirectorChange,
   listRoutedVips,
   tableWithoutMaintenance,
   type DesiredState,
@@ -155,7 +155,7 @@ export class MaintenanceMonitor {
 /** Whether the connections of a service survive on any other director, because each picks the same real server. */
 function canSurviveElsewhere(key: string, desired: DesiredState | undefined): boolean {
   const service = desired?.services.get(key);
-  return desired !== undefined && service !== undefined && isServedAnywhere(service, desired);
+  return desired !== undefined && service !== undefined && survivesDirectorChange(service, desired);
 }
 
 /**

@@ -291,7 +291,7 @@ function openChecks(
       references,
       scripts,
       wasIsolated,
-      onCheckStates: wake,
+      onCheckStatesChanged: wake,
       host,
     }),
     scripts: options.isStandalone === true ? openScripts(options, host.failover, wake) : undefined,

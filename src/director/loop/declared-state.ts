@@ -17,10 +17,10 @@ import {
   forgetIdleLegacyMarks,
   keyResources,
   listAnnouncingPools,
-  listServedBefore,
-  noteServedAddresses,
+  listGrandfatheredEntries,
+  markServedAddresses,
   planServices,
-  recallServedAddresses,
+  rebuildAddressRecords,
   type Allocations,
   type DesiredState,
   type DirectorFacts,
@@ -72,7 +72,7 @@ export class DeclaredState {
    * What an earlier process left in the kernel's table: the entries that today's address rules may forbid, and the
    * number of real server entries.
    */
-  #inherited: Pick<DirectorFacts, 'servedBefore' | 'entriesBefore'> | undefined;
+  #inherited: Pick<DirectorFacts, 'servedBefore' | 'entryCountAtStartup'> | undefined;
   #last:
     { readonly input: PlanInput; readonly planned: DesiredState; readonly state: DesiredState } | undefined;
   /** The other directors to which the kernel's table sent clients at the start. */
@@ -181,7 +181,7 @@ export class DeclaredState {
   async #planFirst({ allocations, ...rest }: PlanInput, resources: Resources): Promise<DesiredState> {
     const { host, lastGood } = this.#options;
     const recoveredAllocations = {
-      addresses: recallServedAddresses(allocations.addresses, resources, host.state),
+      addresses: rebuildAddressRecords(allocations.addresses, resources, host.state),
       marks: forgetIdleLegacyMarks(allocations.marks, resources.virtualServices, host.state.table),
     };
     const input = {
@@ -224,7 +224,7 @@ export class DeclaredState {
       addressesOfOthers: state.addressesOfOthers,
       denyingChains: state.denyingChains,
       hasOtherFirewall: state.firewalls.length > 0 || state.needsTrackedPeers === true,
-      stateRules: state.stateRules,
+      conntrackStateRules: state.stateRules,
       isFlooded: state.isFlooded,
       hasNodePaths: state.hasNodePaths,
       reservedPages: this.#reservedPageCount,
@@ -236,7 +236,10 @@ export class DeclaredState {
       ),
       cluster: view.cluster?.facts,
     });
-    this.#inherited ??= { servedBefore: listServedBefore(state), entriesBefore: countServerEntries(state) };
+    this.#inherited ??= {
+      servedBefore: listGrandfatheredEntries(state),
+      entryCountAtStartup: countServerEntries(state),
+    };
     const role = this.#readRole();
     if (!isEqualJson(role, this.#vrrpRole)) this.#vrrpRole = role;
     const extraFacts = {
@@ -289,7 +292,7 @@ const extendFacts = (facts: DirectorFacts, extraFacts: Partial<DirectorFacts>): 
 
 /** Marks the allocated addresses that this host has served. */
 function noteServed(allocations: Allocations, { addresses }: Pick<HostState, 'addresses'>): Allocations {
-  const records = noteServedAddresses(allocations.addresses, addresses);
+  const records = markServedAddresses(allocations.addresses, addresses);
   return records === allocations.addresses ? allocations : { ...allocations, addresses: records };
 }
 

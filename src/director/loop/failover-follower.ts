@@ -10,7 +10,7 @@ import {
 } from '#base';
 import { formatVips, type DirectorHealth, type Failover } from '#failover';
 import {
-  isServedAnywhere,
+  survivesDirectorChange,
   listRoutedVips,
   listServiceReach,
   listStartingVips,
@@ -118,7 +118,7 @@ export class FailoverFollower implements Follower {
     const { view, declared, desired, host, maintenance, health, fitness: decision, unrouted } = reconciled;
     const caches = this.#caches;
     const rules = {
-      hasOwnObjects: view.cluster === undefined,
+      mayPeersDiffer: view.cluster === undefined,
       deadLinkTo: caches.memo(memoizeDeadLinkFinder, host.addresses, { links: host.links }),
     };
     return {
@@ -196,7 +196,7 @@ function listRelayed(desired: DesiredState): readonly string[] {
   // A VIP that is listed with port 0 has only its ICMP errors relayed, and no connections.
   const vips = new Set(desired.packetRules.routed?.flatMap(({ vip, endPort }) => (endPort > 0 ? vip : [])));
   return [...desired.services].flatMap(([name, service]) =>
-    hasOnlyVips(service.key, desired, (vip) => vips.has(vip)) && !isServedAnywhere(service, desired)
+    hasOnlyVips(service.key, desired, (vip) => vips.has(vip)) && !survivesDirectorChange(service, desired)
       ? name
       : [],
   );

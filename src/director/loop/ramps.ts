@@ -77,7 +77,7 @@ export class Ramps implements RampStage {
 
   /** When the next step is due, on the monotonic clock. */
   get dueAtMs(): number | undefined {
-    return [...this.#watched.values()].some(({ ramp }) => ramp.isRunning) ? this.#stepAtMs : undefined;
+    return [...this.#watched.values()].some(({ ramp }) => ramp.isDamping) ? this.#stepAtMs : undefined;
   }
 
   /** @param desired the state with health applied */
@@ -130,7 +130,7 @@ export class Ramps implements RampStage {
     const inTurn = new Set(Object.values(this.#queues).flatMap((queue) => this.#takeTurn(queue, services)));
     const running = { ramps: 0, dampers: 0 };
     for (const [key, { ramp, base }] of this.#watched) {
-      if (ramp.isRunning) running[base.hasDamper ? 'dampers' : 'ramps'] += base.realServers.size;
+      if (ramp.isDamping) running[base.hasDamper ? 'dampers' : 'ramps'] += base.realServers.size;
       else if (!inTurn.has(key)) this.#watched.delete(key);
     }
     this.#stepAtMs = nowMs + stepMs * Math.max(1, running.ramps / maxServersPerStep);
@@ -163,7 +163,7 @@ export class Ramps implements RampStage {
         : new Ramp(this.#weightsBefore(key), connectionRateOf(observed), nowMs));
     const settings: RampSettings = {
       // How long the kernel goes on counting a closed connection.
-      countedMs:
+      closedCountedForMs:
         1000 *
         (countUdpPorts(base.key, allocations.marks) > 0 ? this.#host.readTimeouts().udp : timeWaitSeconds),
       isPersistent: (base.config.flags & serviceFlags.PERSISTENT) !== 0,

@@ -1,7 +1,7 @@
 import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
 import { Caches, diffLists, isEqualJson, isSameInputs, keepIfEqual, type Logger } from '#base';
 import { conntrackPath } from '#host-network/pure';
-import { rejectContestedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
+import { reportContestedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
 import { SettingsMonitor } from '../host/settings-monitor.ts';
 import type { DesiredSource } from '../source/desired-source.ts';
@@ -124,7 +124,7 @@ export class ResultPublisher {
       desired: this.#addRejections(
         desired,
         hostRejections,
-        rejectContestedVips(desired, contested, sharedPools),
+        reportContestedVips(desired, contested, sharedPools),
       ),
       ...this.#hostProblems,
       health,

@@ -1,5 +1,5 @@
 import { isEqualJson, keepIfEqual } from '#base';
-import { moveDrain, type ChangePlan } from '#plan';
+import { shiftDrainTimes, type ChangePlan } from '#plan';
 import { hasSameOwnedEntries, keepLedgerIfEqual, type Ledger, type LedgerStore } from './ledger.ts';
 import type { Maintenance } from './maintenance.ts';
 
@@ -88,7 +88,7 @@ export class LedgerCache {
   moveDrains(byMs: number): void {
     const { drains } = this.#current;
     if (drains.length === 0) return;
-    this.#current = { ...this.#current, drains: drains.map((drain) => moveDrain(drain, byMs)) };
+    this.#current = { ...this.#current, drains: drains.map((drain) => shiftDrainTimes(drain, byMs)) };
     this.#options.store.writeSoon(this.#current, (error) => this.#noteWriteResult(error));
   }
 

@@ -191,7 +191,7 @@ function explainWeight(
   if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
   // Health records its times on a clock of its own. `clockOffsetMs` is the wall clock minus that clock.
   if (
-    upSinceMs + (service?.base.policy.slowStartMs ?? -Infinity) >
+    upSinceMs + (service?.declared.policy.slowStartMs ?? -Infinity) >
     facts.nowMs - facts.reconcile.health.clockOffsetMs
   )
     return serving('SlowStart', 'its weight is still rising');
@@ -201,8 +201,8 @@ function explainWeight(
   if (load !== undefined) return { state: 'Serving', ...load };
   if (desired.config.weight === desired.configuredWeight) return serving('Configured');
   if (desired.hasGroupWeight) return serving('GroupShare', 'its share of the weight of its RealServer');
-  // Only a server that is a node has `members`, which is the number of pods that its weight represents.
-  return desired.members === undefined
+  // Only a server that is a node has `endpointCount`, which is the number of pods that its weight represents.
+  return desired.endpointCount === undefined
     ? serving('Scaled', 'all weights are scaled for the scheduler')
     : serving('NodeSum', 'the sum of the pods on the node');
 }

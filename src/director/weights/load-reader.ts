@@ -5,7 +5,7 @@ import { parseCounters, PrometheusClient, ReportPoller, type CountersDocument } 
 import type { DesiredState } from '#plan';
 import {
   indexPools,
-  readingsOf,
+  toConnectionReadings,
   reportedSamples,
   WeightMetrics,
   type PoolsByAddress,
@@ -101,7 +101,8 @@ export class LoadReader {
     // The directors of one `failover.directors` list are one sync group.
     const document = { ...counters, syncGroup: this.#options.host.failover?.syncGroup };
     const report = { director, document, offsetMs, takenAtMs: document.monotonicMs + offsetMs };
-    for (const [pool, readings] of readingsOf(report, this.#index)) pool.observeConnections(readings);
+    for (const [pool, readings] of toConnectionReadings(report, this.#index))
+      pool.observeConnections(readings);
     if (document.reports.length === 0) return;
     for (const pool of this.#pools) pool.observeMetrics(reportedSamples(report, pool));
   }

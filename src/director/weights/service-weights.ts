@@ -1,7 +1,7 @@
 import { keepsGroupShares, hasOwnRamp, isRampedByDirectors } from '#api';
 import { isEqualJson, isSameMap, type IpAddress } from '#base';
 import type { IpvsTable } from '#ipvs';
-import { advisedWeightUnit, effectiveWeightOf, type AdvisedWeights, type HealthMemory } from '#plan';
+import { advisedWeightUnit, advisedToKernelWeight, type AdvisedWeights, type HealthMemory } from '#plan';
 import { weightReasons } from '#weight';
 import { explainPool, WeightPool, type WeightsExplanation } from '#weight-pools';
 import type { WeightsMessage } from './peer-messages.ts';
@@ -155,7 +155,7 @@ export class ServiceWeights {
     const { weights, scale } = this.#completeWeights();
     const byAddress = new Map<string, number>();
     for (const [address, weight] of weights)
-      byAddress.set(address, Math.min(maxKernelWeight, effectiveWeightOf(scheduler, weight)));
+      byAddress.set(address, Math.min(maxKernelWeight, advisedToKernelWeight(scheduler, weight)));
     const settings = {
       scale: scale / advisedWeightUnit(scheduler),
       hasFixedGroupShares: keepsGroupShares(spec),
@@ -213,7 +213,7 @@ export class ServiceWeights {
   #setPoolServers(pool: WeightPool, stored: ReadonlyMap<string, number>): void {
     const servers = this.#servers.map((server) => {
       const weight = stored.get(server.address);
-      return { ...server, storedWeight: weight && Math.ceil(weight), isKnown: weight !== undefined };
+      return { ...server, storedWeight: weight && Math.ceil(weight), isInSlice: weight !== undefined };
     });
     // Every RealServer of the pool is first given an empty list, so that those without servers are removed.
     const clearedLists = [...pool.realServerKeys].map((key) => [key, []] as const);

@@ -17,7 +17,7 @@ export interface WeightedService {
 }
 
 /** A server of a `WeightPool`, which computes the weights of one VirtualService, before its weight is known. */
-export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isKnown'> {
+export interface ListedServer extends Omit<PoolServer, 'storedWeight' | 'isInSlice'> {
   /** `namespace/name` of its RealServer. */
   readonly realServer: string;
 }
@@ -84,7 +84,7 @@ export function listServers(
       configuredWeight: weight,
       startWeight: weightOf === 'Group' ? weight / (serving.get(ipFamily(address))?.length ?? 1) : weight,
       ...(weightOf === 'Group' && { group: metadata.name }),
-      isShared: false,
+      isHostNetwork: false,
     }));
   });
 }

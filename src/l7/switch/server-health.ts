@@ -1,6 +1,6 @@
 import type { Clock, Logger, Timers } from '#base';
 import { Checker, sharedNowMs, startProbeWorker } from '#health';
-import { describeCheck, describeResult, type Check, type FailureReason } from '#health/pure';
+import { describeCheck, describeCheckFailure, type Check, type FailureReason } from '#health/pure';
 import { TransitionLog } from '#runtime';
 
 export interface ServerHealthOptions {
@@ -30,7 +30,7 @@ export class ServerHealth {
       ...options,
       nowMs: sharedNowMs,
       startWorker: startProbeWorker,
-      onCheckStates: () => {
+      onCheckStatesChanged: () => {
         if (this.#updateFailing()) options.onChange();
       },
     });
@@ -80,7 +80,7 @@ export class ServerHealth {
       if (reason === undefined) continue;
       logged.add(id);
       if (this.#logged.has(id)) continue;
-      const cause = `${describeCheck(probe.spec)}: ${describeResult(probe.spec, reason, status)}`;
+      const cause = `${describeCheck(probe.spec)}: ${describeCheckFailure(probe.spec, reason, status)}`;
       this.#log.write('warn', 'a real server fails its check', { realServer: id, reason, cause });
     }
     const isChange = failing.size !== this.#failing.size || [...failing].some((id) => !this.#failing.has(id));

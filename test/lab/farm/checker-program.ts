@@ -49,7 +49,7 @@ function run(job: CheckerJob): void {
     logger,
     startWorker: startProbeWorker,
     allowLoopback: true,
-    onCheckStates: () => {
+    onCheckStatesChanged: () => {
       if (!job.isTold) return;
       const turns: Turn[] = [];
       for (const { id } of checks) {

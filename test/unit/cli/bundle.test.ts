@@ -95,7 +95,7 @@ describe('the bundle', () => {
   });
 
   it('has a part for the thread of the prober, without schemas', async () => {
-    const parts = (await listCode()).filter((file) => /mark = "lvs-operator prober"/.test(readText(file)));
+    const parts = (await listCode()).filter((file) => / = "lvs-operator prober"/.test(readText(file)));
     assert.equal(parts.length, 1);
     assert.deepEqual(parts.flatMap(packagesOf), [
       'node_modules/dns-packet',

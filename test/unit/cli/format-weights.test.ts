@@ -15,8 +15,8 @@ const servers: readonly PoolServer[] = [1, 2, 3].map((number) => ({
   configuredWeight: 100,
   startWeight: 100,
   storedWeight: 100,
-  isKnown: true,
-  isShared: false,
+  isInSlice: true,
+  isHostNetwork: false,
 }));
 
 /** A pool that has run for half a minute, with metrics of half a core. */

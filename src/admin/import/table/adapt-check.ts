@@ -8,7 +8,7 @@ import {
   type HealthCheckSpec,
 } from '#api';
 import { isEqualJson, isRecord } from '#base';
-import { checkProblem } from '#plan';
+import { findCheckProblem } from '#plan';
 import type { DeepPartial } from '../importer.ts';
 import { behaviourChangeNote, type Note } from '../notes.ts';
 import { withoutUndefined } from '../valid-objects.ts';
@@ -158,7 +158,7 @@ function parseCheck(check: Check): {
 
 function findErrors(check: Check): readonly FieldError[] {
   const { spec, errors } = parseCheck(check);
-  const error = spec && checkProblem(spec);
+  const error = spec && findCheckProblem(spec);
   return error ? [{ ...error, message: `${formatFieldPath(error.path)} ${error.message}` }] : errors;
 }
 

@@ -1,6 +1,6 @@
 import { schedulerTraits, type HealthCheckSpec } from '#api';
 import { ipFamily, type IpAddress } from '#base';
-import { reservedReason } from '#plan';
+import { whyAddressIsReserved } from '#plan';
 import type { ImportInput, DeepPartial } from '../importer.ts';
 import {
   behaviourChangeNote,
@@ -48,7 +48,7 @@ export function makeServiceImportable(
   const { at } = service;
   const name = formatServiceAddresses(service);
   const addresses = service.addresses.filter((ip) => {
-    const why = reservedReason(ip);
+    const why = whyAddressIsReserved(ip);
     if (why !== undefined) notes.push(notImportedNote(at, `${ip} ${why}, so it cannot be a VIP.`));
     return why === undefined;
   });
@@ -134,7 +134,7 @@ function moveOffLoopback(
 ): TableDestination | undefined {
   if (sorryServer === undefined || vip === undefined || other !== undefined) return sorryServer;
   const isLocal =
-    reservedReason(sorryServer.address) === 'is loopback' && sorryServer.forwarding.method !== 'NAT';
+    whyAddressIsReserved(sorryServer.address) === 'is loopback' && sorryServer.forwarding.method !== 'NAT';
   if (!isLocal) return sorryServer;
   notes.push(
     infoNote(
@@ -192,7 +192,7 @@ function findRejection(
   vips: ServicesByVip,
 ): string | undefined {
   const advice = "For a server on the director, write the director's own address";
-  const reserved = reservedReason(address);
+  const reserved = whyAddressIsReserved(address);
   if (reserved === 'is loopback') return `${reserved}. ${advice}`;
   if (vips.has(address)) return `is a VIP. ${advice}`;
   const hasFamily = addresses.length === 0 || addresses.some((ip) => ipFamily(ip) === ipFamily(address));

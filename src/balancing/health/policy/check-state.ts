@@ -14,7 +14,7 @@ export interface Thresholds {
 /** Whether one server is up. Immutable: an outcome that changes nothing returns the same object. */
 export interface CheckState {
   readonly isUp: boolean;
-  /** False until a first probe has decided whether the server is up. */
+  /** False while `isUp` is only the initial state of a new server, until its first probe has a result. */
   readonly isProven: boolean;
   /** Consecutive outcomes that contradict `isUp`. */
   readonly contradictions: number;

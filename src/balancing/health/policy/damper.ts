@@ -36,7 +36,7 @@ const maxGain = 1.5;
  */
 export class Damper {
   /** Whether it lowers a weight, and so needs a reading each second. */
-  isRunning = false;
+  isDamping = false;
   /** The last `keptReadings` counts of open connections, by server. */
   #openHistory = new Map<string, readonly number[]>();
   /**
@@ -70,9 +70,12 @@ export class Damper {
       allReadings.reduce((sum, reading) => sum + reading[key], 0);
     const hasNewServer = [...readings.keys()].some((name) => !this.#levels.has(name));
     this.#readingsSinceJoin = hasNewServer ? 1 : this.#readingsSinceJoin + 1;
-    // The kernel counts a closed connection for two minutes. Where most last far longer, a rising count is no backlog.
+    // The kernel counts a closed connection for two minutes. So if twice as many are open as closed, most connections
+    // last far longer than that, and a rising count is no backlog.
     const isLongLived = sum('open') >= 2 * sum('closed');
-    const tolerableFractions = mapValues(this.#measure(readings), (fraction) => (isLongLived ? 1 : fraction));
+    const tolerableFractions = mapValues(this.#measureTolerableFractions(readings), (fraction) =>
+      isLongLived ? 1 : fraction,
+    );
     this.#factors = mapValues(tolerableFractions, (fraction, name) => {
       const factor = isLongLived ? 1 : (this.#factors.get(name) ?? 1);
       return Math.min(1, Math.max(minFactor, factor * Math.sqrt(fraction) + recovery));
@@ -87,8 +90,8 @@ export class Damper {
       hasCompletedCycle || hasNewServer || levels.size < this.#levels.size || !isLowered(levels);
     if (mayChange && !isSameMap(levels, this.#levels))
       [this.#levels, this.#totalAtChange] = [levels, sum('total')];
-    this.isRunning = isLowered(this.#levels);
-    if (!this.isRunning) return undefined;
+    this.isDamping = isLowered(this.#levels);
+    if (!this.isDamping) return undefined;
     const unit = Math.ceil(commonWeight / fullLevel);
     return {
       scale: (unit * fullLevel) / commonWeight,
@@ -97,7 +100,7 @@ export class Damper {
   }
 
   /** @returns for each server, the fraction of its backlog that is tolerable, at most 1 */
-  #measure(readings: ReadonlyMap<string, RampReading>): ReadonlyMap<string, number> {
+  #measureTolerableFractions(readings: ReadonlyMap<string, RampReading>): ReadonlyMap<string, number> {
     if (this.#readingsSinceJoin <= skippedReadings) this.#openHistory.clear();
     const servers = mapValues(readings, ({ open }, name) => {
       const openHistory = [...(this.#openHistory.get(name) ?? []), open].slice(-keptReadings);
@@ -121,8 +124,9 @@ export class Damper {
       1.25 * usualBacklog + (sortedValues('fall')[lowerMiddle] ?? 0) / 2,
     );
     return mapValues(servers, ({ floor, fall, backlog }) => {
-      // With n requests in flight, a count swings by about 3√n. The median drop in `tolerance` does not show that if
-      // most servers fail at once, so each server also gets its own allowance.
+      // With n requests in flight, a count swings by about 3√n. `tolerance` allows for the median fall of the counts,
+      // but that is too small if most servers fail each request at once. So each server also gets an allowance for its
+      // own swing.
       const seenSwing = Math.min(fall, 3 * Math.sqrt(floor - lowestFloor));
       const swing = this.#readingsSinceJoin > fewReadings ? seenSwing : 3 * Math.sqrt(floor);
       return Math.min(1, (tolerance + swing) / (backlog + 1));

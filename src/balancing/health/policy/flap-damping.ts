@@ -1,10 +1,10 @@
 /**
- * Flap damping. A server that fails goes down at once. After the second failure within `memoryMs`, it comes up again no
+ * Flap damping. A server that fails goes down at once. After the second failure within `flapWindowMs`, it comes up again no
  * sooner than `minDownMs` after the last failure. So the first recovery is not delayed, and a flapping server changes
  * its state at most twice a minute.
  */
 const minDownMs = 60_000;
-const memoryMs = 600_000;
+const flapWindowMs = 600_000;
 
 export interface FlapHistory {
   /** When the server went down, oldest first, at most the last two times. */
@@ -27,7 +27,7 @@ export function newFlapHistory(isUp: boolean): FlapHistory {
 /** The damped state for a check state. Calling it again with the same check state changes nothing. */
 export function dampCheckState(history: FlapHistory, checkIsUp: boolean, nowMs: number): DampedState {
   if (checkIsUp === history.isUp) return { history, isUp: checkIsUp, heldUntilMs: undefined };
-  const recentFallsMs = history.fallsMs.filter((fall) => nowMs - fall < memoryMs);
+  const recentFallsMs = history.fallsMs.filter((fall) => nowMs - fall < flapWindowMs);
   if (!checkIsUp) {
     // Two entries are enough to detect flapping and to know when the server last went down.
     const fallsMs = [...recentFallsMs, nowMs].slice(-2);

@@ -28,7 +28,10 @@ export interface IsolationInput {
 /** With fewer services or hosts, the failures may well be caused by the servers themselves. */
 const minServices = 2;
 const minHosts = 3;
-/** Isolation begins when the share of services with mostly failing servers exceeds this, and ends at `endShare`. */
+/**
+ * Isolation begins when the share of services with mostly failing servers exceeds this, and ends when the share falls
+ * to `endShare`.
+ */
 const beginShare = 0.5;
 const endShare = 0.25;
 
@@ -41,10 +44,10 @@ export function detectIsolation({
 }: IsolationInput): Isolation | undefined {
   if (isUplinkDown) return 'NoUplink';
   const servingServices = services.filter(({ serving }) => serving > 0);
-  const lostShare = shareOfFailingServices(servingServices);
+  const failingShare = shareOfFailingServices(servingServices);
   const isIsolated = wasIsolated
-    ? lostShare > endShare
-    : servingServices.length >= minServices && failingHosts >= minHosts && lostShare > beginShare;
+    ? failingShare > endShare
+    : servingServices.length >= minServices && failingHosts >= minHosts && failingShare > beginShare;
   return isIsolated ? 'MostServersFail' : undefined;
 }
 

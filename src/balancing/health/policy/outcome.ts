@@ -38,7 +38,7 @@ const decliningReasons: ReadonlySet<FailureReason | undefined> = new Set([
 ] as const);
 
 /** Whether the server has responded, but has said that it should get no clients, as a database replica does. */
-export function isDeclined(reason: FailureReason | undefined): boolean {
+export function isDecliningClients(reason: FailureReason | undefined): boolean {
   return decliningReasons.has(reason);
 }
 
@@ -112,6 +112,6 @@ export function failedWithStatus(status: string): ProbeOutcome {
   return { kind: 'failed', reason: 'StatusUnexpected', status };
 }
 
-export function voided(reason: VoidReason): ProbeOutcome {
+export function voidOutcome(reason: VoidReason): ProbeOutcome {
   return { kind: 'void', reason };
 }

@@ -9,12 +9,12 @@ export interface RampReading {
   readonly total: number;
 }
 
-/** A server is corrected when its new connections are below `tooFew` or above `tooMany` times its share. */
-const [tooFew, tooMany] = [0.7, 1.3];
+/** A server is corrected when its new connections are below `tooFewRatio` or above `tooManyRatio` times its share. */
+const [tooFewRatio, tooManyRatio] = [0.7, 1.3];
 /** A server that gets less than this multiple of its share is starved by the scheduler, and not just slow. */
-const starvedBelow = 0.15;
+const starvedRatio = 0.15;
 /** A smaller relative change in the connections that a server completes counts as chance. */
-const noise = 0.15;
+const noiseFraction = 0.15;
 /** A server can get this many connections in a row without harm, and a difference this small proves nothing. */
 export const negligibleConnections = 4;
 /** The scheduler counts one open connection as much as this many closed ones (ip_vs_dest_conn_overhead). */
@@ -45,7 +45,9 @@ export class RampServer {
   share = 0;
   // How many of its open connections count as idle, and so must not cost it new ones.
   idleEstimate: number;
-  /** How many connections it has lately got less than its share. It is negative if it got more. */
+  /**
+   * By how many new connections it has lately fallen short of its share. It is negative if it got more than its share.
+   */
   deficit = 0;
   /** The new connections that it got in the last period, as a multiple of its share. */
   receivedRatio = 1;
@@ -57,8 +59,9 @@ export class RampServer {
   #openHistory: readonly number[] = [];
   #countedTotal: number;
   /**
-   * The current period of measurement: the connections that it got, and those that its share entitled it to. A period
-   * lasts until these are enough to compare.
+   * The current period of measurement: the new connections that the server has received (`got`), those that its share
+   * entitled it to (`due`), and its open connections at the start. A period lasts until the counts are large enough to
+   * compare.
    */
   #period: { readonly got: number; readonly due: number; readonly openBefore: number };
   /** The last change of `idleEstimate` in the search. */
@@ -67,7 +70,7 @@ export class RampServer {
    * The smallest excess of its open connections over its share of all open connections, since `forgetSurplus`.
    * `limitSurplus` uses it to cap `idleEstimate`.
    */
-  #surplus = Infinity;
+  #minSurplus = Infinity;
 
   constructor(reading: RampReading, joinedMs: number) {
     this.reading = reading;
@@ -90,16 +93,16 @@ export class RampServer {
     return Math.min(...this.#openHistory.slice(-recentReadings));
   }
 
-  /** The connections that it has got since the last call of `correct`. */
+  /** The connections that it has got since the last call of `adjustEstimate`. */
   get arrivals(): number {
     return this.reading.total - this.#countedTotal;
   }
 
   get isStarved(): boolean {
-    return this.receivedRatio < starvedBelow && this.#deficitRatio > 0.5;
+    return this.receivedRatio < starvedRatio && this.#deficitRatio > 0.5;
   }
 
-  read(reading: RampReading): void {
+  recordReading(reading: RampReading): void {
     this.reading = reading;
     this.#openHistory = [...this.#openHistory.slice(1 - keptReadings), reading.open];
     // `ipvsadm -Z` restarts the counter.
@@ -108,7 +111,7 @@ export class RampServer {
 
   /** Whether it has got clearly more new connections for its share than a typical server. */
   isAheadOf(typical: RampServer): boolean {
-    return this.#isClearlyAhead && this.receivedRatio > tooMany * typical.receivedRatio;
+    return this.#isClearlyAhead && this.receivedRatio > tooManyRatio * typical.receivedRatio;
   }
 
   beginRamp(): void {
@@ -118,15 +121,15 @@ export class RampServer {
   }
 
   forgetSurplus(): void {
-    this.#surplus = Infinity;
+    this.#minSurplus = Infinity;
   }
 
   /**
-   * Compares its arrivals with its share, and takes the next step of the search.
+   * Compares the server's new connections with its share, and takes the next step of the search for `idleEstimate`.
    * @param allArrivals the new connections of all servers since the last call
    * @param highestOpen the open connections of the fullest server, for each unit of weight
    */
-  correct(allArrivals: number, highestOpen: number): void {
+  adjustEstimate(allArrivals: number, highestOpen: number): void {
     const { open, total, weight } = this.reading;
     const dueNow = this.share * allArrivals;
     const maxDeficit = dueNow + negligibleConnections;
@@ -143,7 +146,8 @@ export class RampServer {
     const completedRatio = (got + openBefore - open) / due;
     // A server that gets almost nothing may keep a slightly larger surplus, because plain `wlc` would also give it
     // connections again as its closed ones expire.
-    if (this.receivedRatio < 2 * starvedBelow && this.#searchStep > 0) this.#surplus += due / closedPerOpen;
+    if (this.receivedRatio < 2 * starvedRatio && this.#searchStep > 0)
+      this.#minSurplus += due / closedPerOpen;
     this.#applyStep(
       this.#chooseStep(completedRatio / this.#completedRatio),
       Math.round(highestOpen * weight),
@@ -154,7 +158,7 @@ export class RampServer {
   /**
    * Keeps `idleEstimate` near the present number of open connections, which the search alone would take long to reach.
    */
-  followCount(): void {
+  followOpenCount(): void {
     const { open } = this.reading;
     const min = Math.max(this.recentMinOpen - 1, open - maxQueued) + Math.min(0, this.#searchStep + 1);
     const max = open + (this.deficit < 0 ? 0 : Math.max(0, this.#searchStep));
@@ -168,8 +172,8 @@ export class RampServer {
    */
   limitSurplus(allOpen: number): void {
     const fairOpen = this.share * allOpen;
-    this.#surplus = Math.min(this.#surplus, Math.max(0, this.minOpen - fairOpen));
-    const max = Math.floor(fairOpen + this.#surplus + Math.min(maxQueued, fairOpen) + 1e-6);
+    this.#minSurplus = Math.min(this.#minSurplus, Math.max(0, this.minOpen - fairOpen));
+    const max = Math.floor(fairOpen + this.#minSurplus + Math.min(maxQueued, fairOpen) + 1e-6);
     this.idleEstimate = Math.min(this.idleEstimate, max);
   }
 
@@ -183,15 +187,15 @@ export class RampServer {
     // If the open connections always equal the estimate, it is right, and `deficit` alone corrects the server's share.
     if (this.#openHistory.slice(-recentReadings).every((open) => open === idleEstimate)) return 0;
     const step = idleEstimate === 0 ? Math.max(0, this.#searchStep) : this.#searchStep;
-    const hasTooMany = receivedRatio > tooMany && deficitRatio < 0;
+    const hasTooMany = receivedRatio > tooManyRatio && deficitRatio < 0;
     const hasTooFew =
-      (receivedRatio < tooFew && deficitRatio > 0) || (receivedRatio < 0.9 && deficitRatio === 1);
-    const hasDrained = step < -1 && this.reading.open <= idleEstimate + 1 && gain > 1 - noise;
+      (receivedRatio < tooFewRatio && deficitRatio > 0) || (receivedRatio < 0.9 && deficitRatio === 1);
+    const hasDrained = step < -1 && this.reading.open <= idleEstimate + 1 && gain > 1 - noiseFraction;
     if (step < 0 && (hasTooMany || hasDrained)) return 2 * step;
     if (step < 0 && idleEstimate < this.recentMinOpen) return 0;
     if (!hasTooFew) return hasTooMany && (idleEstimate > this.minOpen || deficitRatio < -0.5) ? -1 : 0;
-    if (step <= 0 || receivedRatio < starvedBelow) return 1;
-    return gain > 1 + noise ? 2 * step : -step - 2;
+    if (step <= 0 || receivedRatio < starvedRatio) return 1;
+    return gain > 1 + noiseFraction ? 2 * step : -step - 2;
   }
 
   #applyStep(step: number, max: number): void {

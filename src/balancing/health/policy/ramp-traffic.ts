@@ -28,8 +28,9 @@ export class RampTraffic {
   }
 
   /**
-   * Updates the rates from the new connections of all servers. The kernel updates the totals every 2 s, and later
-   * kernels do so at another moment for each server, so it waits until all are likely to be new.
+   * Updates the rates from the new connections of all servers. The kernel updates its totals every 2 s, and later
+   * kernels do so at a different moment for each server. So this counts at most every 1.5 s, when all totals are likely
+   * to be new.
    * @returns whether the arrivals were counted
    */
   countArrivals(arrivals: number, nowMs: number): boolean {
@@ -41,10 +42,11 @@ export class RampTraffic {
   }
 
   /** Whether most of the load is on connections that stay open. */
-  isLongLived(open: number, closedPerSecond: number): boolean {
-    // The mean duration is the open connections divided by the rate (Little's law). The rate of arrivals is limited by
-    // that of closed connections, because a client's connection pool opens many that stay.
-    const seconds = open / Math.max(Math.min(this.meanRate, 4 * closedPerSecond), closedPerSecond);
+  isLongLived(openConnections: number, closedPerSecond: number): boolean {
+    // The mean duration is the number of open connections divided by their rate (Little's law). The arrival rate counts
+    // only up to four times the rate of closes, because a client's connection pool opens many connections that stay
+    // open.
+    const seconds = openConnections / Math.max(Math.min(this.meanRate, 4 * closedPerSecond), closedPerSecond);
     return seconds > longLivedSeconds;
   }
 }

@@ -19,7 +19,7 @@ export type Weights = ReadonlyMap<string, number>;
 
 export interface RampSettings {
   /** How long the kernel counts a closed connection. */
-  readonly countedMs: number;
+  readonly closedCountedForMs: number;
   /**
    * Whether the service has persistence. Returning clients then bypass the scheduler, so uneven arrivals mean nothing.
    */
@@ -53,7 +53,7 @@ const fadeMs = 30_000;
  * When clients reconnect in a burst, each server is allowed extra open connections. Short connections would use that
  * allowance too, so it is limited to this many seconds of traffic.
  */
-const roomSeconds = 0.1;
+const allowanceSeconds = 0.1;
 /** The weights are made fine enough that a server gets at most this many seconds' worth of its connections in a row. */
 const burstSeconds = 2;
 const maxWeight = 65_535;
@@ -80,7 +80,7 @@ export class Ramp {
   }
 
   /** Whether it needs a reading each second. */
-  get isRunning(): boolean {
+  get isDamping(): boolean {
     return this.#lastTriggerMs !== undefined;
   }
 
@@ -97,8 +97,8 @@ export class Ramp {
     const isEdited =
       readings.size !== this.#baseWeights.size ||
       [...readings].some(([name, { weight }]) => this.#baseWeights.get(name) !== weight);
-    const influx = this.#read(readings, nowMs);
-    const closedPerSecond = (1000 * this.#sum(({ reading }) => reading.closed)) / settings.countedMs;
+    const openJump = this.#read(readings, nowMs);
+    const closedPerSecond = (1000 * this.#sum(({ reading }) => reading.closed)) / settings.closedCountedForMs;
     const isLongLived =
       settings.isPersistent ||
       this.#traffic.isLongLived(
@@ -106,14 +106,14 @@ export class Ramp {
         closedPerSecond,
       );
     const isIdle = this.#traffic.isIdle(nowMs);
-    const isFirstEdit = isEdited && !this.isRunning;
+    const isFirstEdit = isEdited && !this.isDamping;
     if (isEdited || (!isLongLived && !isIdle && this.#isUneven())) this.#begin(nowMs);
     if (this.#lastTriggerMs === undefined) return undefined;
-    this.#limitServers(isEdited, influx);
+    this.#limitServers(isEdited, openJump);
     const rate = Math.max(this.#traffic.meanRate, closedPerSecond);
-    const targets = this.#computeTargets(isLongLived || influx > rate, influx, nowMs);
-    const highestTarget = this.#highest((server) => targets.get(server) ?? 0);
-    const fadeProgress = Math.max(0, nowMs - this.#lastTriggerMs - settings.countedMs) / fadeMs;
+    const targets = this.#computeTargets(isLongLived || openJump > rate, openJump, nowMs);
+    const highestTarget = this.#highestPerWeight((server) => targets.get(server) ?? 0);
+    const fadeProgress = Math.max(0, nowMs - this.#lastTriggerMs - settings.closedCountedForMs) / fadeMs;
     const isEven = [...targets].every(
       ([{ reading, share }, target]) =>
         highestTarget * reading.weight - target <=
@@ -126,7 +126,7 @@ export class Ramp {
     // connections expire.
     if (fadeProgress >= 1 || (isEven && (isFirstEdit || fadeProgress > 0)) || isQuiet)
       this.#lastTriggerMs = undefined;
-    if (isIdle || !this.isRunning) return undefined;
+    if (isIdle || !this.isDamping) return undefined;
     const burst = Math.min(
       closedPerOpen / 2,
       isLongLived
@@ -153,7 +153,7 @@ export class Ramp {
         this.#traffic.noteConnection(nowMs);
       rise += reading.open - Math.max(open, server.maxOpen);
       fall = Math.max(fall, Math.min(open, server.minOpen) - reading.open);
-      server.read(reading);
+      server.recordReading(reading);
       this.#servers.set(name, server);
     }
     this.#serverList = [...this.#servers.values()];
@@ -167,9 +167,9 @@ export class Ramp {
 
   #correctServers(nowMs: number): void {
     const arrivals = this.#sum((server) => server.arrivals);
-    const highestOpen = this.#highest(({ recentMinOpen }) => recentMinOpen);
+    const highestOpen = this.#highestPerWeight(({ recentMinOpen }) => recentMinOpen);
     if (this.#traffic.countArrivals(arrivals, nowMs))
-      for (const server of this.#serverList) server.correct(arrivals, highestOpen);
+      for (const server of this.#serverList) server.adjustEstimate(arrivals, highestOpen);
     const totalWeight = this.#sum(({ reading }) => reading.weight);
     for (const server of this.#serverList) server.share = server.reading.weight / totalWeight;
   }
@@ -181,13 +181,13 @@ export class Ramp {
    */
   #isUneven(): boolean {
     const servers = this.#serverList;
-    const highestIdle = this.#highest(({ minOpen }) => minOpen);
+    const highestIdle = this.#highestPerWeight(({ minOpen }) => minOpen);
     const typical = servers.toSorted((a, b) => a.receivedRatio - b.receivedRatio)[
       Math.floor(servers.length / 2)
     ];
     if (highestIdle > 0 && typical !== undefined && servers.some((server) => server.isAheadOf(typical)))
       return true;
-    if (this.isRunning)
+    if (this.isDamping)
       return servers.some(
         ({ minOpen, maxOpen, reading }) => (minOpen + maxOpen) / 2 < highestIdle * reading.weight - 0.1,
       );
@@ -205,7 +205,7 @@ export class Ramp {
   }
 
   #begin(nowMs: number): void {
-    if (!this.isRunning) {
+    if (!this.isDamping) {
       for (const server of this.#serverList) server.beginRamp();
       this.#scale = 1;
     }
@@ -213,27 +213,32 @@ export class Ramp {
   }
 
   /**
-   * Bounds each server's `idleEstimate`, the open connections that must not cost it new ones. Its surplus is its excess
-   * over its share of open connections, which may only shrink while the counts are settled.
+   * Bounds each server's `idleEstimate`, which is the number of its open connections that are taken to be idle and so
+   * must not cost it new ones. A server's surplus is the number of open connections that it has beyond its share. While
+   * the counts are settled, the surplus may only shrink.
    */
-  #limitServers(isEdited: boolean, influx: number): void {
+  #limitServers(isEdited: boolean, openJump: number): void {
     const isSettled = this.#unsettledReadings === 0;
     const allOpen = this.#sum(({ minOpen }) => minOpen);
     for (const server of this.#serverList) {
       if (isEdited || !isSettled) server.forgetSurplus();
-      server.followCount();
+      server.followOpenCount();
       if (isSettled) server.limitSurplus(allOpen);
-      if (influx > 0) server.idleEstimate = server.reading.open;
+      if (openJump > 0) server.idleEstimate = server.reading.open;
     }
   }
 
   /**
    * Returns the count that each server should have a second later, in the scheduler's unit of closed connections.
-   * @param evensOpen whether the open connections are the load, which the scheduler is right to even out
+   * @param shouldEvenOutOpen whether the open connections are the load, which the scheduler is right to even out
    */
-  #computeTargets(evensOpen: boolean, influx: number, nowMs: number): ReadonlyMap<RampServer, number> {
+  #computeTargets(
+    shouldEvenOutOpen: boolean,
+    openJump: number,
+    nowMs: number,
+  ): ReadonlyMap<RampServer, number> {
     const { rate } = this.#traffic;
-    const highestOpen = this.#highest(({ recentMinOpen }) => recentMinOpen);
+    const highestOpen = this.#highestPerWeight(({ recentMinOpen }) => recentMinOpen);
     return new Map(
       this.#serverList.map((server) => {
         const { reading, share, deficit, idleEstimate, joinedMs } = server;
@@ -241,10 +246,10 @@ export class Ramp {
         const reconnectAllowance = Math.floor(
           Math.max(
             0,
-            Math.min(share * influx, share * rate * roomSeconds + Math.min(0, deficitGain * deficit)),
+            Math.min(share * openJump, share * rate * allowanceSeconds + Math.min(0, deficitGain * deficit)),
           ),
         );
-        const open = evensOpen
+        const open = shouldEvenOutOpen
           ? warmUpFraction * highestOpen * reading.weight
           : idleEstimate + reconnectAllowance;
         return [
@@ -276,7 +281,7 @@ export class Ramp {
   }
 
   /** The highest value for each unit of weight. */
-  #highest(valueOf: (server: RampServer) => number): number {
+  #highestPerWeight(valueOf: (server: RampServer) => number): number {
     return this.#serverList.reduce(
       (highest, server) => Math.max(highest, valueOf(server) / server.reading.weight),
       0,

@@ -20,11 +20,11 @@ export function slowStartWeight(
 ): SlowStartStep {
   const elapsed = Math.max(0, nowMs - upSinceMs);
   if (fullWeight === 0 || elapsed >= durationMs) return { weight: fullWeight, nextStepAtMs: undefined };
-  const count = Math.max(1, Math.min(maxSteps, Math.floor(durationMs / minStepMs)));
-  const stepMs = durationMs / count;
+  const stepCount = Math.max(1, Math.min(maxSteps, Math.floor(durationMs / minStepMs)));
+  const stepMs = durationMs / stepCount;
   const step = Math.floor(elapsed / stepMs);
   return {
-    weight: Math.max(1, Math.round((fullWeight * (step + 1)) / (count + 1))),
+    weight: Math.max(1, Math.round((fullWeight * (step + 1)) / (stepCount + 1))),
     nextStepAtMs: upSinceMs + (step + 1) * stepMs,
   };
 }

@@ -11,10 +11,10 @@ import { toCheckStart, firstCheckState, type CheckStart, type CheckState } from 
 import { maxProbePeriodMs } from '../probe-spec.ts';
 import type { ProbeWorker, WorkerEvents, WorkerSettings } from './worker-thread.ts';
 import type {
-  CounterStart,
+  AddedCounter,
   ProberReport,
   ProbeSample,
-  ProbeStart,
+  AddedProbe,
   ProbeTotals,
   ProberDelays,
 } from './worker-protocol.ts';
@@ -26,7 +26,7 @@ export interface CheckerOptions extends WorkerSettings {
   readonly logger: Logger;
   readonly startWorker: (settings: WorkerSettings, events: WorkerEvents) => ProbeWorker;
   /** Called once for each report with changed check states. */
-  readonly onCheckStates: () => void;
+  readonly onCheckStatesChanged: () => void;
 }
 
 /** Whether the prober itself works. */
@@ -67,9 +67,9 @@ const overdueGraceMs = 5000;
 const watchdogMs = 5000;
 
 interface ProbeState {
-  readonly probe: ProbeStart['probe'];
+  readonly probe: AddedProbe['probe'];
   /** When the current thread received the probe, or when the probe last finished. */
-  seenMs: number;
+  lastActivityMs: number;
   /** When the probe last finished on any thread or, if it has not yet, when it was added. */
   endedMs: number;
   sample: ProbeSample | undefined;
@@ -97,6 +97,7 @@ export class Checker {
   #pastTotals: readonly ProbeTotals[] = [];
   #delays = noDelays;
   #pastDelays = noDelays;
+  /** Which checks share which counter and probe. */
   #sharing: ProbeSharing = noSharing;
   #worker: ProbeWorker | undefined;
   /** The counters with a new state since `takeChanged`. */
@@ -128,7 +129,7 @@ export class Checker {
       this.#checkStates.set(counter.id, firstCheckState(start, nowMs));
     const addedProbes = change.addedProbes.map((added) => this.#addProbe(added, nowMs));
     const addedCounters = change.addedCounters.map(({ counter, start }) =>
-      this.#counterStart(counter, start),
+      this.#toCounterStart(counter, start),
     );
     const { removedProbes, removedCounters } = change;
     const isChange =
@@ -171,9 +172,12 @@ export class Checker {
     const nowMs = this.#options.nowMs();
     let overdue = 0;
     let oldestAgeMs = 0;
-    for (const { probe, seenMs, endedMs } of this.#probes.values()) {
+    for (const { probe, lastActivityMs, endedMs } of this.#probes.values()) {
       oldestAgeMs = Math.max(oldestAgeMs, nowMs - endedMs);
-      if (nowMs - seenMs > overdueIntervals * maxProbePeriodMs(probe) + probe.timeoutMs + overdueGraceMs)
+      if (
+        nowMs - lastActivityMs >
+        overdueIntervals * maxProbePeriodMs(probe) + probe.timeoutMs + overdueGraceMs
+      )
         overdue++;
     }
     const delays = addDelays(this.#pastDelays, this.#delays);
@@ -188,13 +192,13 @@ export class Checker {
     this.#worker = undefined;
   }
 
-  #addProbe({ id, probe, tenant }: SharedProbe, nowMs: number): ProbeStart {
+  #addProbe({ id, probe, tenant }: SharedProbe, nowMs: number): AddedProbe {
     const { endedMs = nowMs, sample, certificateEndsMs } = this.#probes.get(id) ?? {};
-    this.#probes.set(id, { probe, seenMs: nowMs, endedMs, sample, certificateEndsMs });
+    this.#probes.set(id, { probe, lastActivityMs: nowMs, endedMs, sample, certificateEndsMs });
     return { id, probe, tenant, ordinal: this.#nextOrdinal++ };
   }
 
-  #counterStart({ id, probeKey, policy }: HealthCounter, start: CheckStart): CounterStart {
+  #toCounterStart({ id, probeKey, policy }: HealthCounter, start: CheckStart): AddedCounter {
     return { id, probeId: this.#sharing.probes.get(probeKey)?.id ?? 0, policy, start };
   }
 
@@ -216,7 +220,7 @@ export class Checker {
       addedProbes: probes.map((sharedProbe) => this.#addProbe(sharedProbe, startMs)),
       removedProbes: [],
       addedCounters: probes.flatMap(({ counters }) =>
-        counters.map((counter) => this.#counterStart(counter, this.#findCheckStart(counter))),
+        counters.map((counter) => this.#toCounterStart(counter, this.#findCheckStart(counter))),
       ),
       removedCounters: [],
     });
@@ -269,7 +273,7 @@ export class Checker {
     for (const sample of samples) {
       const state = this.#probes.get(sample.probeId);
       if (state === undefined) continue;
-      state.seenMs = sample.atMs;
+      state.lastActivityMs = sample.atMs;
       state.endedMs = sample.atMs;
       state.sample = sample;
       state.certificateEndsMs = sample.certificateEndsMs ?? state.certificateEndsMs;
@@ -280,7 +284,7 @@ export class Checker {
       this.#restartDelayMs = restartDelayMs;
     }
     if (checkStates.length === 0) return;
-    this.#options.onCheckStates();
+    this.#options.onCheckStatesChanged();
   }
 }
 

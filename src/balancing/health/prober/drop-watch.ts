@@ -3,7 +3,7 @@ import { isSilence, type ProbeOutcome } from '../policy/outcome.ts';
 import type { ProbeSpec } from '../probe-spec.ts';
 
 /** Timeouts within this time share one reading of conntrack's drop counters. */
-const readMs = 100;
+const readIntervalMs = 100;
 
 /**
  * Recognizes probes that a full conntrack table may have dropped on this host. Exempting probes from conntrack would
@@ -30,7 +30,7 @@ export class ConntrackDropDetector {
     const isSilent = isSilence(type, reason);
     // A dropped datagram fails at once, with EPERM.
     if (!isSilent && reason !== 'ConnectFailed') return false;
-    if (!isSilent || nowMs - this.#readAtMs >= readMs) {
+    if (!isSilent || nowMs - this.#readAtMs >= readIntervalMs) {
       const reading = this.#read();
       if (isDropping(this.#last, reading)) this.#droppedAtMs = nowMs;
       this.#last = reading ?? this.#last;

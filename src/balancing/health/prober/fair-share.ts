@@ -1,6 +1,6 @@
 interface Tenant<Item> {
   /** The number of the tenant's items, running or not. */
-  members: number;
+  itemCount: number;
   running: number;
   /** First come, first served. */
   readonly waiting: Item[];
@@ -26,7 +26,7 @@ export class FairShare<Item extends { readonly tenant: string }> {
   }
 
   register({ tenant }: Item): void {
-    this.#tenantOf(tenant).members++;
+    this.#tenantOf(tenant).itemCount++;
   }
 
   /** The item must not be running. */
@@ -34,8 +34,8 @@ export class FairShare<Item extends { readonly tenant: string }> {
     const tenant = this.#tenantOf(item.tenant);
     const index = tenant.waiting.indexOf(item);
     if (index >= 0) tenant.waiting.splice(index, 1);
-    tenant.members--;
-    if (tenant.members === 0) this.#tenants.delete(item.tenant);
+    tenant.itemCount--;
+    if (tenant.itemCount === 0) this.#tenants.delete(item.tenant);
   }
 
   /** Takes a slot. @returns false if the item has to wait, in which case `release` returns it when a slot is free */
@@ -69,7 +69,7 @@ export class FairShare<Item extends { readonly tenant: string }> {
 
   #tenantOf(name: string): Tenant<Item> {
     let tenant = this.#tenants.get(name);
-    if (tenant === undefined) this.#tenants.set(name, (tenant = { members: 0, running: 0, waiting: [] }));
+    if (tenant === undefined) this.#tenants.set(name, (tenant = { itemCount: 0, running: 0, waiting: [] }));
     return tenant;
   }
 }

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Timers } from '#base';
 import { loadLibc } from '#netlink';
-import { voided, type ProbeOutcome } from '../policy/outcome.ts';
+import { voidOutcome, type ProbeOutcome } from '../policy/outcome.ts';
 import type { ProbeSpec, Target } from '../probe-spec.ts';
 import { EchoSockets } from '../probes/icmp/echo-sockets.ts';
 import { prepareProbe } from '../probes/prepare-probe.ts';
@@ -18,7 +18,7 @@ export async function probeOnce(
   timeoutMs: number,
   timers: Timers,
 ): Promise<ProbeOutcome> {
-  if (isForbiddenTarget(target.ip)) return voided('TargetForbidden');
+  if (isForbiddenTarget(target.ip)) return voidOutcome('TargetForbidden');
   const echoSockets = new EchoSockets(loadLibc, timers);
   const random = (): number => randomInt(2 ** 32) / 2 ** 32;
   const probe = prepareProbe(spec, {

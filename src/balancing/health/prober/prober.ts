@@ -4,7 +4,7 @@ import type { ConntrackDropDetector } from './drop-watch.ts';
 import { DueQueue } from './due-queue.ts';
 import { FairShare } from './fair-share.ts';
 import { LagMeter } from './lag-meter.ts';
-import { failed, voided, type ProbeOutcome } from '../policy/outcome.ts';
+import { failed, voidOutcome, type ProbeOutcome } from '../policy/outcome.ts';
 import { ProbeStatistics } from './probe-statistics.ts';
 import type { Probe, ProbeSpec } from '../probe-spec.ts';
 import { firstProbeDelayMs, nextProbeAtMs, phaseOf } from './spread.ts';
@@ -32,7 +32,7 @@ export interface ProberOptions {
    */
   readonly maxInFlight?: number | undefined;
   /** Recognises failures that a full conntrack table on this host may have caused. @default every failure counts */
-  readonly drops?: Pick<ConntrackDropDetector, 'mayHaveDropped'> | undefined;
+  readonly conntrackDrops?: Pick<ConntrackDropDetector, 'mayHaveDropped'> | undefined;
   /** For tests. @default false */
   readonly allowLoopback?: boolean | undefined;
 }
@@ -57,7 +57,10 @@ interface ProbeState {
   readonly probe: Probe;
   /** The probe's fixed offset within its interval, from 0 to 1. */
   readonly phase: number;
-  /** Only one probe at a time runs for each key. The key includes the tenant, so that no tenant can block a target. */
+  /**
+   * Only one probe at a time runs for each key. The key includes the tenant, so that one tenant's probes cannot delay
+   * those of another to the same target.
+   */
   readonly targetKey: string;
   readonly startAttempt: ProbeFunction;
   readonly isForbidden: boolean;
@@ -115,17 +118,17 @@ export class Prober {
   readonly #lag: LagMeter;
   readonly #probes = new Map<number, ProbeState>();
   readonly #probeByCounter = new Map<number, ProbeState>();
-  readonly #due = new DueQueue<ProbeState>();
+  readonly #dueProbes = new DueQueue<ProbeState>();
   readonly #deadlines = new DueQueue<{ readonly state: ProbeState; readonly running: RunningProbe }>();
   readonly #busyTargets = new Set<string>();
   readonly #statistics = new ProbeStatistics();
-  readonly #unreported = new Map<number, CheckState>();
+  readonly #unreportedStates = new Map<number, CheckState>();
   /** The total time by which probes have started later than they were due. */
   #delayMs = 0;
   #missedProbes = 0;
   readonly #slots: FairShare<ProbeState>;
   readonly #scriptSlots = new FairShare<ProbeState>(maxScriptsInFlight);
-  #wake: ScheduledCall | undefined;
+  #wakeTimer: ScheduledCall | undefined;
   #nextReport: ScheduledCall | undefined;
   #statisticsDueMs = 0;
   #isClosed = false;
@@ -164,7 +167,7 @@ export class Prober {
       };
       this.#probes.set(id, state);
       state.slots.register(state);
-      this.#due.push(state.dueMs, state);
+      this.#dueProbes.push(state.dueMs, state);
     });
     for (const { id, probeId, policy, start } of command.addedCounters) {
       const state = this.#probes.get(probeId);
@@ -172,15 +175,15 @@ export class Prober {
       state.counters.set(id, { policy, checkState: firstCheckState(start, nowMs) });
       this.#probeByCounter.set(id, state);
     }
-    this.#arm();
+    this.#armTimer();
   }
 
   /** Aborts every running probe. Nothing is reported afterwards. */
   close(): void {
     this.#isClosed = true;
     for (const id of this.#probes.keys()) this.#removeProbe(id);
-    this.#wake?.cancel();
-    this.#wake = undefined;
+    this.#wakeTimer?.cancel();
+    this.#wakeTimer = undefined;
     this.#nextReport?.cancel();
     this.#lag.stop();
   }
@@ -203,38 +206,43 @@ export class Prober {
   #removeCounter(id: number): void {
     this.#probeByCounter.get(id)?.counters.delete(id);
     this.#probeByCounter.delete(id);
-    this.#unreported.delete(id);
+    this.#unreportedStates.delete(id);
   }
 
   /** Sets the one timer for the next probe and the next deadline. */
-  #arm(): void {
+  #armTimer(): void {
     if (this.#isClosed) return;
     // Most probes finish long before their deadline and need no timer.
     this.#deadlines.dropWhile(({ state, running }) => state.running !== running);
-    const atMs = Math.min(this.#due.nextAtMs ?? Infinity, this.#deadlines.nextAtMs ?? Infinity);
-    if (atMs === Infinity || (this.#wake !== undefined && this.#wake.atMs <= atMs)) return;
-    this.#wake?.cancel();
+    const atMs = Math.min(this.#dueProbes.nextAtMs ?? Infinity, this.#deadlines.nextAtMs ?? Infinity);
+    if (atMs === Infinity || (this.#wakeTimer !== undefined && this.#wakeTimer.atMs <= atMs)) return;
+    this.#wakeTimer?.cancel();
     const delayMs = Math.max(1, Math.ceil(atMs - this.#options.nowMs()));
     const cancel = this.#options.timers.after(delayMs, () => {
-      this.#wake = undefined;
-      this.#run();
-      this.#arm();
+      this.#wakeTimer = undefined;
+      this.#runDue();
+      this.#armTimer();
     });
-    this.#wake = { atMs, cancel };
+    this.#wakeTimer = { atMs, cancel };
   }
 
-  #run(): void {
+  #runDue(): void {
     const nowMs = this.#options.nowMs();
     for (
       let deadline = this.#deadlines.popDue(nowMs);
       deadline !== undefined;
       deadline = this.#deadlines.popDue(nowMs)
     ) {
-      if (deadline.state.running === deadline.running) this.#expire(deadline.state, deadline.running, nowMs);
+      if (deadline.state.running === deadline.running)
+        this.#handleDeadline(deadline.state, deadline.running, nowMs);
     }
-    for (let state = this.#due.popDue(nowMs); state !== undefined; state = this.#due.popDue(nowMs)) {
+    for (
+      let state = this.#dueProbes.popDue(nowMs);
+      state !== undefined;
+      state = this.#dueProbes.popDue(nowMs)
+    ) {
       if (state.isRemoved) continue;
-      if (this.#busyTargets.has(state.targetKey)) this.#due.push(nowMs + busyDelayMs, state);
+      if (this.#busyTargets.has(state.targetKey)) this.#dueProbes.push(nowMs + busyDelayMs, state);
       else if (state.slots.acquire(state)) this.#start(state);
     }
   }
@@ -251,7 +259,7 @@ export class Prober {
     this.#delayMs += Math.max(0, startMs - state.dueMs);
     this.#busyTargets.add(targetKey);
     this.#lag.start();
-    if (state.isForbidden) return this.#finish(state, running, voided('TargetForbidden'));
+    if (state.isForbidden) return this.#finish(state, running, voidOutcome('TargetForbidden'));
     const attempt = state.startAttempt(probe.target, probe.timeoutMs, (outcome) =>
       this.#finish(state, running, outcome),
     );
@@ -266,7 +274,7 @@ export class Prober {
     return isForbiddenTarget(target.ip);
   }
 
-  #expire(state: ProbeState, running: RunningProbe, nowMs: number): void {
+  #handleDeadline(state: ProbeState, running: RunningProbe, nowMs: number): void {
     const { timeoutMs } = state.probe;
     const lagMs = this.#lag.totalMs - running.lagAtStartMs;
     const remainingMs = Math.floor(running.startMs + timeoutMs + lagMs - nowMs);
@@ -275,7 +283,7 @@ export class Prober {
     const isVoid = remainingMs > 0 && isBlockedTooLong(state, lagMs) && !state.wasBlockedTooLong;
     if (remainingMs > 0 && !isVoid) return this.#deadlines.push(nowMs + remainingMs, { state, running });
     const outcome = running.attempt?.abandon() ?? failed('ConnectFailed');
-    this.#finish(state, running, isVoid ? voided('ProberLate') : outcome);
+    this.#finish(state, running, isVoid ? voidOutcome('ProberLate') : outcome);
   }
 
   #finish(state: ProbeState, running: RunningProbe, result: ProbeOutcome): void {
@@ -283,24 +291,24 @@ export class Prober {
     state.wasBlockedTooLong = isBlockedTooLong(state, this.#lag.totalMs - running.lagAtStartMs);
     this.#release(state);
     const nowMs = this.#options.nowMs();
-    const isDropped = this.#options.drops?.mayHaveDropped(
+    const isDropped = this.#options.conntrackDrops?.mayHaveDropped(
       state.probe.spec.type,
       result,
       running.startMs,
       nowMs,
     );
-    const outcome = isDropped === true ? voided('LocalResources') : result;
+    const outcome = isDropped === true ? voidOutcome('LocalResources') : result;
     const sample = { probeId: state.id, atMs: nowMs, latencyMs: nowMs - running.startMs };
     this.#statistics.add(state.probe.spec.type, outcome, sample);
     for (const [counterId, counter] of state.counters) {
       const next = nextCheckState(counter.checkState, outcome, counter.policy, nowMs);
-      if (isWorthReporting(counter.checkState, next)) this.#unreported.set(counterId, next);
+      if (isWorthReporting(counter.checkState, next)) this.#unreportedStates.set(counterId, next);
       counter.checkState = next;
     }
     this.#scheduleReport(nowMs);
     state.dueMs = this.#findNextDueMs(state, outcome, { startMs: running.startMs, endMs: nowMs });
-    this.#due.push(state.dueMs, state);
-    this.#arm();
+    this.#dueProbes.push(state.dueMs, state);
+    this.#armTimer();
   }
 
   #findNextDueMs(
@@ -323,14 +331,14 @@ export class Prober {
     state.running = undefined;
     this.#busyTargets.delete(state.targetKey);
     const next = state.slots.release(state);
-    if (next !== undefined) this.#due.push(next.dueMs, next);
+    if (next !== undefined) this.#dueProbes.push(next.dueMs, next);
     if (this.inFlight === 0) this.#lag.stop();
   }
 
   #scheduleReport(nowMs: number): void {
     if (this.#isClosed) return;
     const soonMs = nowMs + reportDelayMs;
-    const atMs = this.#unreported.size > 0 ? soonMs : Math.max(soonMs, this.#statisticsDueMs);
+    const atMs = this.#unreportedStates.size > 0 ? soonMs : Math.max(soonMs, this.#statisticsDueMs);
     if (this.#nextReport !== undefined && this.#nextReport.atMs <= atMs) return;
     this.#nextReport?.cancel();
     const cancel = this.#options.timers.after(atMs - nowMs, () => this.#report());
@@ -340,8 +348,11 @@ export class Prober {
   #report(): void {
     this.#nextReport = undefined;
     const nowMs = this.#options.nowMs();
-    const checkStates = [...this.#unreported].map(([counterId, checkState]) => ({ counterId, checkState }));
-    this.#unreported.clear();
+    const checkStates = [...this.#unreportedStates].map(([counterId, checkState]) => ({
+      counterId,
+      checkState,
+    }));
+    this.#unreportedStates.clear();
     if (nowMs >= this.#statisticsDueMs) {
       this.#statisticsDueMs = nowMs + statisticsDelayMs;
       const delays = { delayMs: this.#delayMs, missed: this.#missedProbes, blockedMs: this.#lag.totalMs };

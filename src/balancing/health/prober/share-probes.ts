@@ -97,7 +97,7 @@ export function shareProbes(
     counterOf.set(check.id, counter);
   }
   const checksOf = new Map<number, readonly string[] | undefined>();
-  for (const [counter, ids] of moveChecks(previous, counterOf)) {
+  for (const [counter, ids] of regroupChecksByCounter(previous, counterOf)) {
     checksOf.set(counter.id, ids.size === 0 ? undefined : [...ids]);
     const shared = probeAt(counter.probeKey);
     if (ids.size > 0 || shared === undefined) continue;
@@ -123,15 +123,15 @@ export function shareProbes(
 }
 
 /** Returns the checks of each counter that gains or loses one. */
-function moveChecks(
+function regroupChecksByCounter(
   previous: ProbeSharing,
   counterOf: ReadonlyMap<string, HealthCounter | undefined>,
 ): ReadonlyMap<HealthCounter, ReadonlySet<string>> {
-  const moved = new Map<HealthCounter, Set<string>>();
+  const checkIdsByCounter = new Map<HealthCounter, Set<string>>();
   const checksOf = (counter: HealthCounter | undefined) => {
-    if (counter !== undefined && !moved.has(counter))
-      moved.set(counter, new Set(previous.checksOf.get(counter.id)));
-    return counter && moved.get(counter);
+    if (counter !== undefined && !checkIdsByCounter.has(counter))
+      checkIdsByCounter.set(counter, new Set(previous.checksOf.get(counter.id)));
+    return counter && checkIdsByCounter.get(counter);
   };
   for (const [id, counter] of counterOf) {
     const before = previous.counterOf.get(id);
@@ -139,7 +139,7 @@ function moveChecks(
     checksOf(before)?.delete(id);
     checksOf(counter)?.add(id);
   }
-  return moved;
+  return checkIdsByCounter;
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Probe } from '../probe-spec.ts';
 import type { CheckStart, CheckState, Thresholds } from '../policy/check-state.ts';
 
 /** Messages between the main thread and the prober. Messages are copied, so they hold plain values only. */
-export interface ProbeStart {
+export interface AddedProbe {
   readonly id: number;
   readonly probe: Probe;
   /**
@@ -18,7 +18,7 @@ export interface ProbeStart {
 }
 
 /** A new counter, which counts the successes and failures of one probe against thresholds, and so has a check state. */
-export interface CounterStart {
+export interface AddedCounter {
   readonly id: number;
   readonly probeId: number;
   readonly policy: Thresholds;
@@ -30,9 +30,9 @@ export interface CounterStart {
 export type ProberCommand =
   | {
       readonly type: 'update';
-      readonly addedProbes: readonly ProbeStart[];
+      readonly addedProbes: readonly AddedProbe[];
       readonly removedProbes: readonly number[];
-      readonly addedCounters: readonly CounterStart[];
+      readonly addedCounters: readonly AddedCounter[];
       readonly removedCounters: readonly number[];
     }
   | { readonly type: 'close' };

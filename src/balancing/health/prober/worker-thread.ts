@@ -25,11 +25,11 @@ import { GracefulCloser } from '../probes/graceful-closer.ts';
  * file.
  */
 interface ProberData {
-  readonly mark: typeof mark;
+  readonly mark: typeof proberMarker;
   readonly settings: WorkerSettings;
 }
 
-const mark = 'lvs-operator prober';
+const proberMarker = 'lvs-operator prober';
 
 export interface WorkerSettings {
   /** @default the prober's `defaultMaxInFlight` */
@@ -59,7 +59,7 @@ const memoryLimits = { maxOldGenerationSizeMb: 256 };
 const closeTimeoutMs = 1000;
 
 export function startProbeWorker(settings: WorkerSettings, { onReport, onExit }: WorkerEvents): ProbeWorker {
-  const data: ProberData = { mark, settings };
+  const data: ProberData = { mark: proberMarker, settings };
   // With an empty environment, no variable can set a proxy or add CA certificates for probes.
   const worker = new Worker(new URL(import.meta.url), {
     workerData: data,
@@ -116,7 +116,7 @@ function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSetting
     timers,
     random,
     prepare,
-    drops: new ConntrackDropDetector(readConntrack),
+    conntrackDrops: new ConntrackDropDetector(readConntrack),
     report: (report) => port.postMessage(report),
   });
   port.on('message', (command: ProberCommand) => {
@@ -128,7 +128,7 @@ function runProber(port: NonNullable<typeof parentPort>, settings: WorkerSetting
 }
 
 function isProberData(data: unknown): data is ProberData {
-  return typeof data === 'object' && data !== null && 'mark' in data && data.mark === mark;
+  return typeof data === 'object' && data !== null && 'mark' in data && data.mark === proberMarker;
 }
 
 if (!isMainThread && parentPort !== null && isProberData(workerData))

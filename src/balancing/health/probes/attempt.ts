@@ -2,7 +2,7 @@ import type { Timers } from '#base';
 import type { Libc } from '#netlink';
 import type { Script } from '#runtime';
 import type { EchoSockets } from './icmp/echo-sockets.ts';
-import { voided, type ProbeOutcome } from '../policy/outcome.ts';
+import { voidOutcome, type ProbeOutcome } from '../policy/outcome.ts';
 import type { Target } from '../probe-spec.ts';
 import type { GracefulCloser } from './graceful-closer.ts';
 
@@ -44,6 +44,6 @@ export interface ProbeEnvironment {
  * neither as a success nor as a failure.
  */
 export const misconfiguredProbe: ProbeFunction = (_target, _timeoutMs, onOutcome) => {
-  onOutcome(voided('Misconfigured'));
-  return { abandon: () => voided('Misconfigured') };
+  onOutcome(voidOutcome('Misconfigured'));
+  return { abandon: () => voidOutcome('Misconfigured') };
 };

@@ -1,4 +1,4 @@
-import { failed, voided, type ProbeOutcome } from '../policy/outcome.ts';
+import { failed, voidOutcome, type ProbeOutcome } from '../policy/outcome.ts';
 
 const outcomes: Readonly<Record<string, ProbeOutcome>> = {
   ECONNREFUSED: failed('ConnectionRefused'),
@@ -10,13 +10,13 @@ const outcomes: Readonly<Record<string, ProbeOutcome>> = {
   ENETUNREACH: failed('NoRoute'),
   ENETDOWN: failed('NoRoute'),
   // These errors are caused by this host, and the probe was not sent. It is void, and so does not count as a failure.
-  EMFILE: voided('LocalResources'),
-  ENFILE: voided('LocalResources'),
-  ENOBUFS: voided('LocalResources'),
-  ENOMEM: voided('LocalResources'),
-  EAGAIN: voided('LocalResources'),
-  EADDRNOTAVAIL: voided('LocalResources'),
-  EADDRINUSE: voided('LocalResources'),
+  EMFILE: voidOutcome('LocalResources'),
+  ENFILE: voidOutcome('LocalResources'),
+  ENOBUFS: voidOutcome('LocalResources'),
+  ENOMEM: voidOutcome('LocalResources'),
+  EAGAIN: voidOutcome('LocalResources'),
+  EADDRNOTAVAIL: voidOutcome('LocalResources'),
+  EADDRINUSE: voidOutcome('LocalResources'),
 };
 
 const certificateOutcomes: Readonly<Record<string, ProbeOutcome>> = {

@@ -2,9 +2,9 @@
  * Caches values that are expensive to create and equal for many probes, keyed by their inputs. A value is kept as long
  * as something references it.
  */
-export class SharedValues<Value extends object> {
+export class WeakValueCache<Value extends object> {
   readonly #values = new Map<string, WeakRef<Value>>();
-  readonly #unused = new FinalizationRegistry<string>((key) => {
+  readonly #keyCleanup = new FinalizationRegistry<string>((key) => {
     if (this.#values.get(key)?.deref() === undefined) this.#values.delete(key);
   });
 
@@ -13,7 +13,7 @@ export class SharedValues<Value extends object> {
     if (cached !== undefined) return cached;
     const value = make();
     this.#values.set(key, new WeakRef(value));
-    this.#unused.register(value, key);
+    this.#keyCleanup.register(value, key);
     return value;
   }
 }

@@ -3,7 +3,7 @@ import { errno } from '#netlink';
 import type { Attempt, ProbeEnvironment, OutcomeCallback } from './attempt.ts';
 import { openMarkedSocket } from './marked-socket.ts';
 import { outcomeOfError } from './network-error.ts';
-import { failed, voided, type FailureReason, type ProbeOutcome } from '../policy/outcome.ts';
+import { failed, voidOutcome, type FailureReason, type ProbeOutcome } from '../policy/outcome.ts';
 import type { Target } from '../probe-spec.ts';
 
 /** A connection to the server, as a probe uses it. */
@@ -60,7 +60,7 @@ export class StreamAttempt implements Attempt {
     this.#end();
     // If the response has arrived, only its evaluation was too slow, which is no fault of the server. The probe is then
     // void, and does not count.
-    return this.#hasResponse ? voided('ProberLate') : failed(this.#timeoutReason);
+    return this.#hasResponse ? voidOutcome('ProberLate') : failed(this.#timeoutReason);
   }
 
   #connect(): void {
@@ -138,5 +138,5 @@ function openSocket({ route }: Target, environment: ProbeEnvironment): Socket | 
  */
 export function outcomeOfErrno(value: number): ProbeOutcome {
   const isMisconfigured = value === errno.EPERM || value === errno.EACCES || value === errno.EADDRNOTAVAIL;
-  return voided(isMisconfigured ? 'Misconfigured' : 'LocalResources');
+  return voidOutcome(isMisconfigured ? 'Misconfigured' : 'LocalResources');
 }

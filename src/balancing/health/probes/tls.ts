@@ -10,7 +10,7 @@ import {
 import { outcomeOfError } from './network-error.ts';
 import { failed, type ProbeOutcome } from '../policy/outcome.ts';
 import { tlsReferences, type Target, type TlsSettings } from '../probe-spec.ts';
-import { SharedValues } from './shared-values.ts';
+import { WeakValueCache } from './shared-values.ts';
 import type { ProbeConnection } from './stream-attempt.ts';
 
 /** TLS settings with certificates and key already read. */
@@ -39,7 +39,7 @@ export function prepareTls(settings: TlsSettings, protocols: string[]): Prepared
  * A context takes 25 KB and half a millisecond to create. Thousands of targets usually have the same CA certificates
  * and client certificate, so they share one.
  */
-const contexts = new SharedValues<SecureContext>();
+const contexts = new WeakValueCache<SecureContext>();
 
 /** @throws if a certificate or key cannot be read */
 function contextOf({ caBundle, fetched, minVersion }: TlsSettings): SecureContext {

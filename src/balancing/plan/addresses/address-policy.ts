@@ -1,7 +1,12 @@
 import { controlPorts, alwaysRejectedPorts } from '#api';
 import { ipFamily, type Cidr, type IpAddress } from '#base';
 import { ipSet, rangeOfCidr } from './ip-set.ts';
-import { embeddedIpv4, reservedNetworks, reservedReason, wasOnceAllowed } from './reserved-addresses.ts';
+import {
+  embeddedIpv4,
+  reservedNetworks,
+  whyAddressIsReserved,
+  wasOnceAllowed,
+} from './reserved-addresses.ts';
 import type { ClusterFacts, DirectorFacts, ServedBefore } from '../types.ts';
 
 /** Why an address is rejected: a stable reason and the rest of a sentence about it (`is loopback`). */
@@ -32,8 +37,8 @@ export interface AddressRejection {
 export type RealServerOrigin = 'Static' | 'Pod' | 'ControlPlane';
 
 /**
- * The rules of the host and of the cluster about addresses. Pools have their own rules. An address must pass both, and
- * these come first.
+ * The rules of the host and of the cluster about addresses. Pools have their own rules. An address must pass both sets
+ * of rules, and those of the host and cluster are checked first.
  */
 export interface AddressPolicy {
   checkVip(ip: IpAddress): AddressRejection | undefined;
@@ -73,8 +78,8 @@ export function createAddressPolicy(
   const { podCidrs, serviceCidrs } = facts.cluster ?? noCluster;
   const addressesOfOthers = new Set<string>(facts.addressesOfOthers);
   const unservable = new Set<string>(facts.unservableAddresses ?? addressesOfOthers);
-  const { checkVip, checkRealServer } = addressRules(facts, isManagedElsewhere);
-  const checkPorts = portRule(facts);
+  const { checkVip, checkRealServer } = createAddressChecks(facts, isManagedElsewhere);
+  const checkPorts = createControlPortCheck(facts);
   // `servedBefore` lists what an earlier release left in the kernel: a VIP, or a real server (`rip`) behind it. Entries
   // that break only a newer rule stay allowed.
   const exemptions = (facts.servedBefore ?? []).flatMap((served) => {
@@ -119,7 +124,7 @@ export function createAddressPolicy(
 }
 
 /** Returns the checks of VIPs and real servers, without the exemptions for what an earlier release has served. */
-function addressRules(
+function createAddressChecks(
   facts: DirectorFacts,
   isManagedElsewhere: (ip: IpAddress) => boolean,
 ): Pick<AddressPolicy, 'checkVip' | 'checkRealServer'> {
@@ -137,23 +142,23 @@ function addressRules(
     facts.uplinks.flatMap(({ subnets }) => subnets).flatMap((cidr) => endsOfSubnet(cidr)),
   );
 
-  const checkEveryOrigin: AddressCheck = (ip) => {
+  const checkCommonRules: AddressCheck = (ip) => {
     if (reservedByConfig.has(ip)) {
       return { reason: 'AddressReserved', why: 'lies in the reservedCIDRs of this director' };
     }
     if (!serviceNetwork.has(ip)) return undefined;
     return { reason: 'AddressOfServiceNetwork', why: 'lies in the service network of the cluster' };
   };
-  const checkOutsidePods: AddressCheck = (ip) =>
+  const checkNonPodAddress: AddressCheck = (ip) =>
     podNetwork.has(ip)
       ? { reason: 'AddressOfPodNetwork', why: 'lies in the pod network of the cluster' }
-      : checkEveryOrigin(ip);
+      : checkCommonRules(ip);
   const checkStatic: AddressCheck = (ip) =>
     apiServers.has(ip)
       ? { reason: 'AddressOfApiServer', why: 'is an address of the API server' }
-      : checkOutsidePods(ip);
-  const checkByOrigin = { Pod: checkEveryOrigin, Static: checkStatic, ControlPlane: checkOutsidePods };
-  const checkVirtual: AddressCheck = (ip) => {
+      : checkNonPodAddress(ip);
+  const checkByOrigin = { Pod: checkCommonRules, Static: checkStatic, ControlPlane: checkNonPodAddress };
+  const checkVipRules: AddressCheck = (ip) => {
     if (ownAddresses.has(ip) && !isManagedElsewhere(ip) && !loopbackVips.has(ip)) {
       return {
         reason: 'AddressOfDirector',
@@ -168,7 +173,7 @@ function addressRules(
     return { reason: 'AddressOfRouter', why, exemptsServed: rejection === undefined };
   };
   const check = (ip: IpAddress, checkLocalRules: AddressCheck): AddressRejection | undefined => {
-    const why = reservedReason(ip);
+    const why = whyAddressIsReserved(ip);
     if (why !== undefined)
       return {
         reason: 'AddressReserved',
@@ -182,13 +187,13 @@ function addressRules(
   };
 
   return {
-    checkVip: (ip) => check(ip, checkVirtual),
+    checkVip: (ip) => check(ip, checkVipRules),
     checkRealServer: (ip, origin) => check(ip, checkByOrigin[origin]),
   };
 }
 
 /** Rejects the control ports (SSH, kubelet, etcd and the like) of this director, of nodes and of the API server. */
-function portRule(
+function createControlPortCheck(
   facts: DirectorFacts,
 ): (ip: IpAddress, ports: readonly number[], vips?: readonly IpAddress[]) => AddressRejection | undefined {
   const ownAddresses = new Set<string>(facts.ownAddresses);

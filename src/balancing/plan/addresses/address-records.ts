@@ -25,7 +25,7 @@ const lastRecords = cacheSlot<{ records: AddressRecords; keyed: KeyedRecords }>(
  * Returns the address records of the state file as a map that shares its unchanged parts with the last one, so that
  * later steps visit only the edited records.
  */
-export function keyRecords(records: AddressRecords, caches: Caches): KeyedRecords {
+export function toRecordMap(records: AddressRecords, caches: Caches): KeyedRecords {
   const slot = caches.slot(lastRecords);
   const edits = new Map(listChangedKeys(slot.last?.records ?? {}, records).map((ip) => [ip, records[ip]]));
   return (slot.last = { records, keyed: withEdits(slot.last?.keyed ?? emptyMap, edits) }).keyed;
@@ -39,7 +39,7 @@ export function editRecords(
 ): AddressRecords {
   const changed = new Map([...edits].filter(([ip, record]) => !isEqualJson(records[ip], record)));
   if (changed.size === 0) return records;
-  const keyed = withEdits(keyRecords(records, caches), changed);
+  const keyed = withEdits(toRecordMap(records, caches), changed);
   const edited: Record<string, VirtualAddressSpec> = {};
   keyed.forEach((record, ip) => (edited[ip] = record));
   caches.slot(lastRecords).last = { records: edited, keyed };
@@ -90,6 +90,8 @@ export function recordAccepted(
         isSamePorts(lastHolder.ports, resource)
       )
         continue;
+      // `since` is the time of the allocation. `served` is set if a director has served the address, or its Service had
+      // or asked for it. Both survive an edit.
       const { since, served } = lastHolder ?? {};
       const holder = {
         namespace,

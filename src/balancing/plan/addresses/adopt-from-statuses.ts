@@ -13,7 +13,7 @@ import type { AddressPolicy, AddressRejection } from './address-policy.ts';
 import type { Pools } from './pools.ts';
 import type { AddressRecords } from '../types.ts';
 
-export interface AdoptionRules {
+export interface AdoptionContext {
   readonly pools: Pools;
   readonly policy: AddressPolicy;
 }
@@ -33,7 +33,7 @@ export interface AdoptionRules {
 export function adoptFromStatuses(
   records: AddressRecords,
   virtualServices: readonly VirtualServiceResource[],
-  { pools, policy }: AdoptionRules,
+  { pools, policy }: AdoptionContext,
 ): AddressRecords {
   const holders = Object.values(records).flatMap((record) => record.holders);
   const isFirstAdoption =
@@ -42,11 +42,11 @@ export function adoptFromStatuses(
     holders.filter(({ releasedAt }) => releasedAt === undefined),
     objectKey,
   );
-  // `exemptsServed` marks a rule that an earlier release lacked, so a status may rightly name an address that breaks
-  // it.
+  // `exemptsServed` marks a rule that an earlier release lacked. A status from that release may rightly name an address
+  // that breaks the rule.
   const isAllowed = (rejection: AddressRejection | undefined): boolean =>
     rejection === undefined || (isFirstAdoption && rejection.exemptsServed === true);
-  const mayHave = ({ metadata }: VirtualServiceResource, ip: IpAddress): boolean =>
+  const canAdopt = ({ metadata }: VirtualServiceResource, ip: IpAddress): boolean =>
     records[ip] === undefined &&
     (isFirstAdoption || pools.findAdmittingPool(ip, metadata.namespace) !== undefined) &&
     isAllowed(policy.checkVip(ip));
@@ -61,7 +61,7 @@ export function adoptFromStatuses(
       if (ports.length === 0) return [];
       const { namespace, name } = resource.metadata;
       return addresses
-        .filter(({ ip }) => mayHave(resource, ip))
+        .filter(({ ip }) => canAdopt(resource, ip))
         .slice(0, missingCount)
         .map(({ ip, pool, since }) => ({
           ip,

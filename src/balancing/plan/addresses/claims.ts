@@ -52,7 +52,7 @@ class AddressUsers {
   readonly #input: ClaimsInput;
   readonly #users = new Map<IpAddress, AddressUser[]>();
   /** The recorded holders of each address that no longer request it. */
-  readonly #former = new Map<IpAddress, AddressHolder[]>();
+  readonly #formerHolders = new Map<IpAddress, AddressHolder[]>();
 
   constructor(input: ClaimsInput) {
     this.#input = input;
@@ -61,7 +61,8 @@ class AddressUsers {
     for (const ip of addresses) {
       for (const holder of input.records[ip]?.holders ?? []) {
         const claimant = claimants.get(objectKey(holder));
-        if (claimant?.addresses.some((address) => address.ip === ip) !== true) push(this.#former, ip, holder);
+        if (claimant?.addresses.some((address) => address.ip === ip) !== true)
+          push(this.#formerHolders, ip, holder);
         else {
           const { resource } = claimant;
           const ports = resource.spec.ports.flatMap((port) =>
@@ -125,7 +126,7 @@ class AddressUsers {
   /** Why an address without users is not free yet for this namespace: its release is still pending. */
   #formerOwnerConflict(namespace: string, ip: IpAddress): Omit<Conflict, 'path'> | undefined {
     const { releases } = this.#input;
-    const [former, ...others] = this.#former.get(ip) ?? [];
+    const [former, ...others] = this.#formerHolders.get(ip) ?? [];
     const why = releases?.get(ip);
     if (releases === undefined || (former === undefined && why === undefined)) return undefined;
     if (former !== undefined && [former, ...others].some((holder) => holder.namespace === namespace))
@@ -148,7 +149,7 @@ class AddressUsers {
     const others = users.filter((user) => user.resource !== resource);
     // A director without a cluster knows when it has finished with a service, so former holders block nothing. In a
     // cluster, their ports are free only when all directors have reported that.
-    const former = this.#input.releases === undefined ? [] : (this.#former.get(ip) ?? []);
+    const former = this.#input.releases === undefined ? [] : (this.#formerHolders.get(ip) ?? []);
     if (others.length === 0 && former.length === 0) return undefined;
     for (const [index, port] of resource.spec.ports.entries()) {
       const path = ['spec', 'ports', index, 'port'];

@@ -21,7 +21,7 @@ export interface ContestedVip {
  * address, otherwise a warning.
  * @param sharedPools the pools, if other directors of a cluster serve them too
  */
-export function rejectContestedVips(
+export function reportContestedVips(
   desired: Pick<DesiredState, 'services' | 'allocations' | 'acceptedServices'>,
   contested: readonly ContestedVip[],
   sharedPools: readonly AddressPoolResource[] = [],
@@ -35,13 +35,13 @@ export function rejectContestedVips(
       message: describeContestedVip({
         ...found,
         ...findDirectReturnFacts(desired, found),
-        ...findUnannouncedPool(sharedPools, found.ip),
+        ...findPoolWithoutAnnounce(sharedPools, found.ip),
       }),
     })),
   );
 }
 
-export interface UnannouncedPool {
+export interface PoolWithoutAnnounce {
   /**
    * The pool of the VIP, if it has no `announce`. Directors then elect no owner for the VIP, so the other host is
    * probably a director.
@@ -49,7 +49,10 @@ export interface UnannouncedPool {
   readonly poolWithoutAnnounce?: string;
 }
 
-export function findUnannouncedPool(pools: readonly AddressPoolResource[], ip: IpAddress): UnannouncedPool {
+export function findPoolWithoutAnnounce(
+  pools: readonly AddressPoolResource[],
+  ip: IpAddress,
+): PoolWithoutAnnounce {
   const poolsWithVip = pools.filter(({ spec }) => ipSet([], spec.addresses).has(ip));
   const [first] = poolsWithVip;
   return first !== undefined && poolsWithVip.every(({ spec }) => lacksAnnounce(spec))
@@ -94,7 +97,7 @@ export function describeContestedVip({
   realServer,
   poolWithoutAnnounce,
 }: Pick<ContestedVip, 'ip' | 'isHeld'> &
-  UnannouncedPool &
+  PoolWithoutAnnounce &
   DirectReturnFacts & { readonly hardwareAddress?: string | undefined }): string {
   if (hardwareAddress === undefined) return `${ip} is a router of the network. Choose another address.`;
   const otherHost = `the host with the hardware address ${hardwareAddress}`;

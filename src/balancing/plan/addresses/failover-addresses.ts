@@ -18,6 +18,7 @@ export function warnOfFailoverAddresses(
     (request) => request.kind === 'fixed' && request.ip,
   );
   return addresses.flatMap(({ ip }) => {
+    // An address that another program binds on the host is never added by a master, so it does no harm.
     if (failover.directors.includes(ip) && !pools.isManagedElsewhere(ip))
       return {
         ...location,

@@ -4,7 +4,7 @@ import type { RejectionList } from '../rejections.ts';
 import type { AddressPolicy } from './address-policy.ts';
 import type { Pools } from './pools.ts';
 
-interface FloatingAddressRules {
+interface FloatingAddressContext {
   readonly pools: Pick<Pools, 'isManagedElsewhere'>;
   readonly policy: Pick<AddressPolicy, 'checkVip'>;
   readonly failover?: { readonly directors: readonly IpAddress[] } | undefined;
@@ -15,15 +15,15 @@ interface FloatingAddressRules {
  * a VirtualService. An invalid one gets a warning, and the rest of its pool stays in use.
  */
 export function acceptFloatingAddresses(
-  resources: readonly AddressPoolResource[],
-  rules: FloatingAddressRules,
+  addressPools: readonly AddressPoolResource[],
+  context: FloatingAddressContext,
   rejections: RejectionList,
 ): ReadonlyMap<IpAddress, ObjectRef> {
   const accepted = new Map<IpAddress, ObjectRef>();
-  for (const pool of resources.toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
+  for (const pool of addressPools.toSorted((a, b) => (a.metadata.name < b.metadata.name ? -1 : 1))) {
     const object = objectRefOf(pool);
     for (const [index, ip] of (pool.spec.floatingAddresses ?? []).entries()) {
-      const problem = findProblem(ip, rules);
+      const problem = findProblem(ip, context);
       if (problem !== undefined)
         rejections.warn({ object, path: ['spec', 'floatingAddresses', index], ...problem });
       else if (!accepted.has(ip)) accepted.set(ip, object);
@@ -32,7 +32,10 @@ export function acceptFloatingAddresses(
   return accepted;
 }
 
-function findProblem(ip: IpAddress, { pools, policy, failover }: FloatingAddressRules): Problem | undefined {
+function findProblem(
+  ip: IpAddress,
+  { pools, policy, failover }: FloatingAddressContext,
+): Problem | undefined {
   const rejection = policy.checkVip(ip);
   if (rejection !== undefined)
     return { reason: rejection.reason, message: `${ip} ${rejection.why}; it cannot be a floating address.` };

@@ -8,7 +8,7 @@ import { cacheSlot, compareIpAddresses, isEqualJson, type Caches, type IpAddress
 import { findUplink } from '#host-network/pure';
 import type { VirtualServiceKey } from '#ipvs/pure';
 import type { AddressRecords, DesiredState, DirectorFacts, PlanInput } from '../types.ts';
-import { keyRecords } from './address-records.ts';
+import { toRecordMap } from './address-records.ts';
 import { compilePools, type Pools } from './pools.ts';
 
 type LastPool = VirtualAddressSpec['lastPool'];
@@ -34,14 +34,14 @@ export function findLastPool(
   const recordedPool = records.find((record) => record?.lastPool !== undefined)?.lastPool;
   if (recordedPool !== undefined) {
     const currentPool = pools.get(recordedPool.name)?.asLastPool;
-    return currentPool !== undefined && kindOf(currentPool) === kindOf(recordedPool)
+    return currentPool !== undefined && announceKindOf(currentPool) === announceKindOf(recordedPool)
       ? currentPool
       : recordedPool;
   }
   if (uplinks === undefined) return undefined;
-  // Records of release 0.6.0 have no `lastPool`. They only name the pool, whose `announce` may have changed since. Its
-  // present one is used only if neighbours still find the VIP with it: it is `l2`, or it is `routed` and the VIP is
-  // outside the subnets of the uplinks.
+  // Records of release 0.6.0 have no `lastPool`. They only name the pool, whose `announce` may have changed since. The
+  // pool's present `announce` is used only if clients can still reach the VIP with it. That holds for `l2`, and for
+  // `routed` if the VIP is outside the subnets of the uplinks.
   const originalPool = pools.get(records.find((record) => record?.pool !== undefined)?.pool ?? '');
   const isAnnounceUsable =
     originalPool?.isRouted === true ? findUplink(ip, uplinks) === undefined : originalPool?.isAnnouncedByL2;
@@ -49,28 +49,28 @@ export function findLastPool(
 }
 
 /** Whether the address of a record came from a pool with `announce.node`. Such an address is never kept. */
-export function wasOfNode(record: Pick<VirtualAddressSpec, 'lastPool'> | undefined): boolean {
-  return record?.lastPool !== undefined && kindOf(record.lastPool) === 'node';
+export function wasNodeAddress(record: Pick<VirtualAddressSpec, 'lastPool'> | undefined): boolean {
+  return record?.lastPool !== undefined && announceKindOf(record.lastPool) === 'node';
 }
 
 /**
- * Whether a service is on a port of a node's own address that no pool lists any more. It must be deleted without a
- * drain, during which IPVS would refuse the clients of the host's own program on that port.
+ * Whether an IPVS service is on a node's own address, at a port that no pool lists any more. Such a service must be
+ * deleted without a drain. During a drain, IPVS would refuse the clients of the host's own program on that port.
  */
 export function isReturnedToHost(key: VirtualServiceKey, { allocations, accepted }: DesiredState): boolean {
-  if (key.kind !== 'address' || !wasOfNode(allocations.addresses[key.vip])) return false;
+  if (key.kind !== 'address' || !wasNodeAddress(allocations.addresses[key.vip])) return false;
   const pools = compileWithoutLabels(accepted.addressPools).containing(key.vip);
   return !pools.some(({ nodePorts }) => nodePorts?.includes(key.port));
 }
 
 /** Returns the first key of the JSON text `announce`: `l2`, `routed`, `node` or `none`. */
-const kindOf = ({ announce }: NonNullable<LastPool>): string | undefined => announce.split('"')[1];
+const announceKindOf = ({ announce }: NonNullable<LastPool>): string | undefined => announce.split('"')[1];
 
 interface KeptVip extends NonNullable<LastPool> {
   readonly ip: IpAddress;
 }
 
-const lastPools = cacheSlot<readonly AddressPoolResource[]>(isEqualJson);
+const announcingPoolsSlot = cacheSlot<readonly AddressPoolResource[]>(isEqualJson);
 
 /**
  * Returns the pools, with each kept VIP added to its last pool. The result is only for announcing VIPs, and no address
@@ -84,10 +84,10 @@ export function listAnnouncingPools(
   const pools = caches.memo(compileWithoutLabels, addressPools, {});
   const kept = caches.join(preferCluster, [
     caches.map(findKept, addressRecords, { pools }),
-    caches.map(findKeptInLedger, keyRecords(ledgerRecords, caches), { pools }),
+    caches.map(findKeptInLedger, toRecordMap(ledgerRecords, caches), { pools }),
   ]);
   if (kept.size === 0) return addressPools;
-  return caches.keep(lastPools, caches.memo(addKept, kept, { addressPools }));
+  return caches.keep(announcingPoolsSlot, caches.memo(addKept, kept, { addressPools }));
 }
 
 const compileWithoutLabels = (resources: readonly AddressPoolResource[]): Pools =>
@@ -104,7 +104,7 @@ function findKept(
   { pools }: Pick<PoolContext, 'pools'>,
 ): KeptVip | undefined {
   const ip = key as IpAddress;
-  if (lastPool === undefined || wasOfNode({ lastPool }) || pools.isFloating(ip)) return undefined;
+  if (lastPool === undefined || wasNodeAddress({ lastPool }) || pools.isFloating(ip)) return undefined;
   return pools.list.some(({ addresses }) => addresses.has(ip)) ? undefined : { ...lastPool, ip };
 }
 
@@ -125,7 +125,7 @@ function addKept(
     const pool =
       [...addressesByPool.keys()].find(
         ({ metadata, spec }) =>
-          metadata.name === first.name && Object.keys(spec.announce ?? {})[0] === kindOf(first),
+          metadata.name === first.name && Object.keys(spec.announce ?? {})[0] === announceKindOf(first),
       ) ?? rebuiltPool;
     addressesByPool.set(pool, [
       ...(addressesByPool.get(pool) ?? []),

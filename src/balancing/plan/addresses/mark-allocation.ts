@@ -34,7 +34,7 @@ export class MarkAllocator {
   readonly #keysOf = new Map<number, string[]>();
   readonly #used: Set<number>;
   readonly #listCandidates: () => readonly MarkCandidate[];
-  #lowest = 1;
+  #lowestFreeIndex = 1;
 
   /**
    * @param listCandidates returns all VirtualServices that may ask for a mark. It is called only if ports have changed
@@ -70,7 +70,7 @@ export class MarkAllocator {
       recordedMark ??
       this.#inherit({ owner, vips, claims, needsMark: true }) ??
       // A service that intercepts routed traffic for whole networks has `0.0.0.0` or `::` in place of a VIP.
-      (vips.some(isPlaceholderVip) ? this.#lowestFreeInterceptMark() : this.#lowestFree());
+      (vips.some(isPlaceholderVip) ? this.#takeLowestInterceptMark() : this.#takeLowestFreeMark());
     if (mark === undefined) return undefined;
     for (const [key, vip] of keys) this.marks[key] = { mark, vip, claims };
     return mark;
@@ -82,28 +82,29 @@ export class MarkAllocator {
    */
   allocateNamed(name: string, vip: IpAddress): number | undefined {
     const recordedMark = this.marks[name]?.mark;
-    const mark = recordedMark === undefined || isLegacyMark(recordedMark) ? this.#lowestFree() : recordedMark;
+    const mark =
+      recordedMark === undefined || isLegacyMark(recordedMark) ? this.#takeLowestFreeMark() : recordedMark;
     if (mark !== undefined) this.marks[name] = { mark, vip, claims: [] };
     return mark;
   }
 
   /**
-   * A VirtualService that replaces another of its namespace gets that one's mark, and so its connections and persistent
-   * clients. An owner that keeps some of its ports is not replaced. If there are several successors, the one with most
-   * of the ports inherits the mark.
+   * A VirtualService that replaces another of its namespace inherits the old one's mark, and with it the connections
+   * and persistent clients. A VirtualService that keeps some of its ports does not count as replaced. If there are
+   * several successors, the one with most of the ports inherits the mark.
    */
   #inherit(successor: MarkCandidate): number | undefined {
     for (const [mark, keys] of this.#keysOf) {
       const ports = this.#countInheritedPorts(successor, mark, keys);
       if (ports === 0) continue;
-      const hasBetterClaim = (other: MarkCandidate): boolean => {
+      const hasPriority = (other: MarkCandidate): boolean => {
         const ownKeys = other.vips.map((vip) => `${other.owner} ${vip}`);
         if (ownKeys.some((key) => keys.includes(key) && countSharedPorts(this.marks[key], other) > 0))
           return true;
         const isNew = other.needsMark && !ownKeys.some((key) => key in this.marks);
         return isNew && this.#countInheritedPorts(other, mark, keys) > ports;
       };
-      if (this.#listCandidates().some((other) => other.owner !== successor.owner && hasBetterClaim(other)))
+      if (this.#listCandidates().some((other) => other.owner !== successor.owner && hasPriority(other)))
         continue;
       for (const key of keys) Reflect.deleteProperty(this.marks, key);
       return mark;
@@ -128,7 +129,7 @@ export class MarkAllocator {
   }
 
   /** Intercepting services, which take routed traffic for whole networks, have their own range of marks. */
-  #lowestFreeInterceptMark(): number | undefined {
+  #takeLowestInterceptMark(): number | undefined {
     let mark: number = interceptMarks.first;
     while (this.#used.has(mark)) mark++;
     if (!isInterceptMark(mark)) return undefined;
@@ -136,10 +137,10 @@ export class MarkAllocator {
     return mark;
   }
 
-  #lowestFree(): number | undefined {
-    while (this.#used.has(serviceMark(this.#lowest))) this.#lowest++;
-    if (this.#lowest > serviceMarkCount) return undefined;
-    const mark = serviceMark(this.#lowest);
+  #takeLowestFreeMark(): number | undefined {
+    while (this.#used.has(serviceMark(this.#lowestFreeIndex))) this.#lowestFreeIndex++;
+    if (this.#lowestFreeIndex > serviceMarkCount) return undefined;
+    const mark = serviceMark(this.#lowestFreeIndex);
     this.#used.add(mark);
     return mark;
   }
@@ -151,9 +152,10 @@ function countSharedPorts(held: MarkAllocation | undefined, { claims }: MarkCand
 
 /**
  * Forgets the legacy marks that can be replaced safely, so that their services get new ones. Legacy marks are those of
- * the range that version 0.1.0 used. To IPVS, a new mark is a new service, so the connections of the old one would be
- * cut when its drain ends. Directors also share persistence templates by mark, so a persistent service keeps its mark
- * unless it has bits that other programs act on (0xff00).
+ * the range that version 0.1.0 used.
+ * A service with connections keeps its mark. To IPVS, a new mark is a new service, so those connections would be cut
+ * when the old service's drain ends. A persistent service keeps its mark even when idle, because directors share
+ * persistence templates by mark. The exception is a mark with bits that other programs act on (0xff00).
  * @param table the IPVS table with current connection counts
  */
 export function forgetIdleLegacyMarks(
@@ -161,7 +163,7 @@ export function forgetIdleLegacyMarks(
   virtualServices: readonly VirtualServiceResource[],
   table: IpvsTable,
 ): Readonly<Record<string, MarkAllocation>> {
-  // Once the object is gone, only the mark's record tells which ports of a service must stay open.
+  // The mark of a deleted VirtualService is kept, because only its allocation tells which ports must stay open.
   const owners = new Set(virtualServices.map(ownerName));
   const kept = Object.entries(marks).filter(([key, { mark, vip }]) => {
     if (!isLegacyMark(mark) || !owners.has(key.slice(0, key.indexOf(' ')))) return true;

@@ -42,7 +42,7 @@ export class AddressRequestMatcher {
   }
 
   /** Whether a VirtualService has an address and its spec still requests it. */
-  keeps(resource: VirtualServiceResource, ip: IpAddress): boolean {
+  keepsAddress(resource: VirtualServiceResource, ip: IpAddress): boolean {
     return [...this.match(resource).values()].includes(ip);
   }
 
@@ -87,9 +87,9 @@ function canSatisfy(
 }
 
 /**
- * Matches the recorded addresses with the requests of the spec, by index. Requests for a specific address are matched
- * first, then requests for a specific pool, so that no request takes an address that another one needs. A released
- * address is used only if the VirtualService has no other.
+ * Matches the recorded addresses with the requests of the spec, and returns them by the index of the request. Requests
+ * for a specific address are matched first, then requests for a specific pool, so that no request takes an address that
+ * another one needs. A released address is used only if no other address fits.
  */
 export function matchRequests(
   requests: readonly AddressRequest[],

@@ -10,7 +10,7 @@ import type { Pool } from './pools.ts';
 export class NamespaceLimits {
   readonly #records: AddressRecords;
   readonly #isEnforced: boolean;
-  #counted: Map<string, Set<IpAddress>> | undefined;
+  #addressesByNamespace: Map<string, Set<IpAddress>> | undefined;
 
   /** @param isEnforced false if no pool has a limit, or if another process has applied them */
   constructor(records: AddressRecords, isEnforced: boolean) {
@@ -31,8 +31,8 @@ export class NamespaceLimits {
     change: Readonly<Record<'gained' | 'left', readonly IpAddress[]>>,
   ): boolean {
     if (!this.#isEnforced || maxPerNamespace === undefined) return true;
-    if (ip !== undefined && !this.#isNew(namespace, ip)) return true;
-    const gained = change.gained.filter((address) => this.#isNew(namespace, address));
+    if (ip !== undefined && !this.#isUncounted(namespace, ip)) return true;
+    const gained = change.gained.filter((address) => this.#isUncounted(namespace, address));
     const addressesAfterChange = [...this.#addressesOf(namespace), ...gained].filter(
       (address) => !change.left.includes(address),
     );
@@ -41,21 +41,21 @@ export class NamespaceLimits {
 
   add(namespace: string, ips: readonly IpAddress[]): void {
     if (!this.#isEnforced) return;
-    for (const ip of ips) if (this.#isNew(namespace, ip)) this.#addressesOf(namespace).add(ip);
+    for (const ip of ips) if (this.#isUncounted(namespace, ip)) this.#addressesOf(namespace).add(ip);
   }
 
-  #isNew(namespace: string, ip: IpAddress): boolean {
+  #isUncounted(namespace: string, ip: IpAddress): boolean {
     return this.#records[ip] === undefined && !this.#addressesOf(namespace).has(ip);
   }
 
   #addressesOf(namespace: string): Set<IpAddress> {
-    this.#counted ??= new Map(
+    this.#addressesByNamespace ??= new Map(
       [...Map.groupBy(Object.entries(this.#records), ([, { holders }]) => holders[0]?.namespace ?? '')].map(
         ([name, entries]) => [name, new Set(entries.map(([ip]) => ip as IpAddress))],
       ),
     );
-    const counted = this.#counted.get(namespace) ?? new Set();
-    this.#counted.set(namespace, counted);
+    const counted = this.#addressesByNamespace.get(namespace) ?? new Set();
+    this.#addressesByNamespace.set(namespace, counted);
     return counted;
   }
 }

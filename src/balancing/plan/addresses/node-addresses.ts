@@ -7,7 +7,7 @@ import type { IpAddress, Problem, Reason } from '#base';
 import type { ClusterFacts, DirectorFacts, ObjectProblem } from '../types.ts';
 import type { Pools } from './pools.ts';
 
-type HostContext = { readonly pools: Pools; readonly facts: DirectorFacts };
+type HostContext = { readonly pools: Pools; readonly hostFacts: DirectorFacts };
 const behindNatMessage = 'An address behind NAT is not supported.';
 
 /** Returns the name of the Node that has an address in its status. */
@@ -25,10 +25,10 @@ export function describeUnsupportedOnNode(feature: string, ip: IpAddress): Probl
 }
 
 /** Returns why a VirtualService cannot be served on an address, if that is the address of a node. */
-export function rejectOnNode(
+export function rejectOnNodeAddress(
   resource: VirtualServiceResource,
   ip: IpAddress,
-  { pools, facts }: HostContext,
+  { pools, hostFacts }: HostContext,
 ): ObjectProblem | undefined {
   if (!pools.nodeAddresses.includes(ip)) return undefined;
   const { ports, forwarding, sorryServer, sourceRanges, portGrouping } = resource.spec;
@@ -36,8 +36,8 @@ export function rejectOnNode(
   const reject = (path: FieldPath, reason: Reason, message: string) => ({ object, path, reason, message });
   const admittingPools = pools.containing(ip).filter((pool) => pool.admits(resource.metadata.namespace));
   const pool = `AddressPool ${admittingPools.map(({ name }) => name).join(', ')}`;
-  if (findNodeOf(ip, facts.cluster?.nodes) === undefined) {
-    const remedy = facts.cluster ? behindNatMessage : 'Without a cluster, use announce.none.';
+  if (findNodeOf(ip, hostFacts.cluster?.nodes) === undefined) {
+    const remedy = hostFacts.cluster ? behindNatMessage : 'Without a cluster, use announce.none.';
     const message = `${pool} has announce.node, but ${ip} is in the status of no Node. ${remedy}`;
     return reject(['spec', 'addresses'], 'AddressNotOfNode', message);
   }
@@ -57,21 +57,21 @@ export function rejectOnNode(
 
 /**
  * Finds the VIPs that this director's Node reports in its status but no interface has, as behind NAT. The service is
- * rejected only if that holds for all its VIPs (`isAll`).
+ * rejected only if that holds for all its VIPs (`areAllMissing`).
  */
-export function findMissingOnHost(
+export function findVipsMissingOnHost(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
-  { pools, facts: { nodeName, cluster, ownAddresses } }: HostContext,
-): { readonly problem: ObjectProblem; readonly isAll: boolean } | undefined {
-  const isHere = (ip: IpAddress) =>
+  { pools, hostFacts: { nodeName, cluster, ownAddresses } }: HostContext,
+): { readonly problem: ObjectProblem; readonly areAllMissing: boolean } | undefined {
+  const isAddressOfThisNode = (ip: IpAddress) =>
     pools.nodeAddresses.includes(ip) && findNodeOf(ip, cluster?.nodes) === nodeName;
-  const missing = vips.filter((ip) => isHere(ip) && !ownAddresses.includes(ip));
+  const missing = vips.filter((ip) => isAddressOfThisNode(ip) && !ownAddresses.includes(ip));
   if (nodeName === undefined || missing.length === 0) return undefined;
   const message = `${missing.join(' and ')} is on no interface of ${nodeName}, so no client reaches it. ${behindNatMessage}`;
   const [object, path] = [objectRefOf(resource), ['spec', 'addresses']];
   return {
     problem: { object, path, reason: 'AddressNotOfNode', message },
-    isAll: missing.length === vips.length,
+    areAllMissing: missing.length === vips.length,
   };
 }

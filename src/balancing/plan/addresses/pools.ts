@@ -30,7 +30,7 @@ export interface Pool {
   /** The addresses that directors hold without a VirtualService. */
   readonly floating: ReadonlySet<IpAddress>;
   /** Whether the ports that no VirtualService uses are left to the host (`otherPorts: Host`). */
-  readonly isOpen: boolean;
+  readonly leavesPortsToHost: boolean;
   /** Whether another program binds the addresses on the host (`announce.none` or `node`). */
   readonly isManagedElsewhere: boolean;
   /** The ports that services may take, if the addresses are those of a node (`announce.node`). */
@@ -45,7 +45,7 @@ export interface Pool {
    */
   readonly asLastPool: VirtualAddressSpec['lastPool'];
   /** The field of `announce.l2` that gives the addresses a VRRP election of their own, if any. */
-  readonly placedBy: (typeof placementFields)[number] | undefined;
+  readonly placementField: (typeof placementFields)[number] | undefined;
   /** Namespaces that may share an address with other namespaces. */
   readonly shareAddressesWith: readonly string[] | undefined;
   /** How many of the addresses each namespace may have. */
@@ -82,7 +82,7 @@ export interface Pools {
   /** Whether directors hold the address without a VirtualService (`floatingAddresses`). */
   isFloating(ip: IpAddress): boolean;
   /** Whether the ports of the address that no VirtualService uses are left to the host. */
-  isOpen(ip: IpAddress): boolean;
+  leavesPortsToHost(ip: IpAddress): boolean;
   /** The pools that contain an address. For the address of a node, only those with `announce.node` count. */
   containing(ip: IpAddress): readonly Pool[];
   /** Returns the first pool that contains the address and admits the namespace. */
@@ -121,7 +121,8 @@ export function compilePools(resources: readonly PoolSource[], labels: Namespace
     isRouted: (ip) => list.some((pool) => pool.isRouted && containsOrFloats(pool, ip)),
     isAnnouncedByL2: (ip) => list.some((pool) => pool.isAnnouncedByL2 && containsOrFloats(pool, ip)),
     isFloating: (ip) => list.some(({ floating }) => floating.has(ip)),
-    isOpen: (ip) => list.some((pool) => pool.floating.has(ip) || (pool.isOpen && pool.addresses.has(ip))),
+    leavesPortsToHost: (ip) =>
+      list.some((pool) => pool.floating.has(ip) || (pool.leavesPortsToHost && pool.addresses.has(ip))),
     containing: (ip) => list.filter((pool) => contains(pool, ip)),
     findAdmittingPool: (ip, namespace) => list.find((pool) => contains(pool, ip) && pool.admits(namespace)),
     allowedControlPorts: (namespace, ip) =>
@@ -147,13 +148,13 @@ function compilePool({ metadata, spec }: PoolSource, labels: NamespaceLabels | u
     isDefault: spec.default,
     addresses: ipSet([], spec.addresses),
     floating: new Set(spec.floatingAddresses),
-    isOpen: spec.otherPorts === 'Host',
+    leavesPortsToHost: spec.otherPorts === 'Host',
     isManagedElsewhere: (spec.announce?.none ?? spec.announce?.node) !== undefined,
     nodePorts: spec.announce?.node?.ports,
     isRouted: spec.announce?.routed !== undefined,
     isAnnouncedByL2: spec.announce?.l2 !== undefined,
     asLastPool: spec.announce && { name: metadata.name, announce: JSON.stringify(spec.announce) },
-    placedBy: placementFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
+    placementField: placementFields.find((field) => (spec.announce?.l2?.[field] ?? false) !== false),
     shareAddressesWith: spec.shareAddressesWith,
     maxPerNamespace: spec.maxAddressesPerNamespace,
     intercept: spec.intercept,
@@ -190,7 +191,7 @@ function compareRanges(a: IpRange, b: IpRange): number {
  * Returns the text `pool namespace` for every namespace that a pool with a `namespaceSelector` admits, sorted.
  * Everything that depends on namespace labels compares this list, so a label that changes no admission changes nothing.
  */
-export function selectorAdmissions(
+export function listSelectorAdmissions(
   pools: readonly AddressPoolResource[],
   labels: NamespaceLabels | undefined,
   caches = new Caches(),

@@ -60,12 +60,12 @@ export function wasOnceAllowed(ip: IpAddress): boolean {
 }
 
 /** Returns why an address is always rejected, as the rest of a sentence (`is loopback`), or undefined if it is not. */
-export function reservedReason(ip: IpAddress): string | undefined {
+export function whyAddressIsReserved(ip: IpAddress): string | undefined {
   if (anyGroup.has(ip)) return groups.find(({ set }) => set.has(ip))?.why;
   if (ipFamily(ip) === 'IPv4') return undefined;
   const embedded = embeddedIpv4(ip);
   if (embedded === undefined) return undefined;
-  const why = reservedReason(embedded.ip);
+  const why = whyAddressIsReserved(embedded.ip);
   return why === undefined ? undefined : `carries ${embedded.ip} (${embedded.how}), which ${why}`;
 }
 

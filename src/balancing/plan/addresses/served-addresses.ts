@@ -44,7 +44,7 @@ interface Match {
  * or else the one on which its ports lead to its real servers. It thus keeps that address even if no pool would assign
  * it now.
  */
-export function recallServedAddresses(
+export function rebuildAddressRecords(
   records: AddressRecords,
   {
     virtualServices,
@@ -116,7 +116,7 @@ export function recallServedAddresses(
  * Marks the records of addresses that are on the host as `served`, so that their VirtualServices keep them even if
  * another host replies for them later.
  */
-export function noteServedAddresses(
+export function markServedAddresses(
   records: AddressRecords,
   addressesOfHost: readonly { readonly ip: IpAddress }[],
 ): AddressRecords {
@@ -134,7 +134,7 @@ export function noteServedAddresses(
  * an address that has since become reserved (`wasOnceAllowed`), and a server on a control port such as SSH. The kernel
  * proves that they were served before, because no user object can create such an entry now. Usually there are none.
  */
-export function listServedBefore(
+export function listGrandfatheredEntries(
   observed: Pick<ObservedState, 'table' | 'packetRules' | 'addresses'> & Pick<DirectorFacts, 'nextHops'>,
 ): readonly ServedBefore[] {
   const found = new Map<string, ServedBefore>();

@@ -8,7 +8,7 @@ import {
 } from '#api';
 import type { AddressPolicy } from './address-policy.ts';
 import { ownerName, type AssignedAddress } from './address-records.ts';
-import { wasOfNode } from './kept-addresses.ts';
+import { wasNodeAddress } from './kept-addresses.ts';
 import { matchRequests, recordedByOwner, type RecordedAddress } from './match-requests.ts';
 import { NamespaceLimits } from './namespace-limits.ts';
 import type { Pool, Pools } from './pools.ts';
@@ -30,9 +30,9 @@ export interface VipAllocationInput {
   /**
    * What the controller knows besides the specs: the addresses that Services and Gateways name (`reserved`) or show in
    * their statuses (`published`), the VirtualServices that must wait for an address (`waiting`), and those that already
-   * share one (`members`).
+   * share one (`sharingMembers`).
    */
-  readonly claims: DesiredStateInput['addressClaims'];
+  readonly wantedAddresses: DesiredStateInput['wantedAddresses'];
   /** The VIPs of VirtualServices that this input leaves out. */
   readonly otherAddresses?: DesiredStateInput['otherAddresses'];
   /** Whether this process applies the limits of pools. In a cluster, the controller alone does. */
@@ -76,15 +76,17 @@ const maxRejectedAddresses = 65_536;
 /** The usual network, broadcast and router anycast addresses, which directors reject in their own subnets. */
 const likelySubnetEnd = /\.(?:0|255)$|::$/;
 
-/** Whether the namespace may have this address of a pool, or with undefined, any new one. */
-type HasRoom = (pool: Pool, ip: IpAddress | undefined) => boolean;
+/**
+ * Whether the namespace stays within the pool's limit if it gets `ip`. If `ip` is undefined, any free address is meant.
+ */
+type NamespaceLimitCheck = (pool: Pool, ip: IpAddress | undefined) => boolean;
 
 class VipAllocator {
   readonly #input: VipAllocationInput;
   /** Addresses that VirtualServices, Services or Gateways name and may use, and those assigned in this run. */
   readonly #taken = new Set<string>();
   readonly #limits: NamespaceLimits;
-  readonly #recorded: ReadonlyMap<string, readonly RecordedAddress[]>;
+  readonly #recordedByOwner: ReadonlyMap<string, readonly RecordedAddress[]>;
   /**
    * The search in progress for each pool and family. Thousands of new VirtualServices may need an address at once, so
    * each resumes where the last one stopped.
@@ -98,26 +100,26 @@ class VipAllocator {
    * wait for the same pool.
    */
   readonly #exhaustedMessages = new Map<string, string>();
-  #realServers: ReadonlySet<string> | undefined;
+  #realServerAddresses: ReadonlySet<string> | undefined;
   readonly #shared: SharedAddresses;
   /** Why the current VirtualService does not get an address. */
   #problems: ObjectProblem[] = [];
   /** The addresses that pools have chosen for the current VirtualService alone. They are freed if it is rejected. */
-  #chosen: IpAddress[] = [];
+  #chosenAddresses: IpAddress[] = [];
 
   constructor(input: VipAllocationInput) {
     this.#input = input;
-    const { virtualServices, records, pools, claims, appliesLimits } = input;
+    const { virtualServices, records, pools, wantedAddresses, appliesLimits } = input;
     const hasLimits = pools.list.some(({ maxPerNamespace }) => maxPerNamespace !== undefined);
     this.#limits = new NamespaceLimits(records, appliesLimits && hasLimits);
-    this.#recorded = recordedByOwner(records);
-    for (const { namespace, ips } of claims?.reserved ?? []) this.#reserve(namespace, ips);
+    this.#recordedByOwner = recordedByOwner(records);
+    for (const { namespace, ips } of wantedAddresses?.reserved ?? []) this.#reserve(namespace, ips);
     for (const { metadata, spec } of virtualServices)
       this.#reserve(metadata.namespace, spec.addresses?.flatMap(({ ip }) => ip ?? []) ?? []);
     this.#shared = new SharedAddresses(
       virtualServices,
       (resource) => this.#recordedFor(resource),
-      (resource) => claims?.members[ownerName(resource)] !== undefined,
+      (resource) => wantedAddresses?.sharingMembers[ownerName(resource)] !== undefined,
     );
   }
 
@@ -132,6 +134,7 @@ class VipAllocator {
         (pool) => pool.addresses.has(ip) && pool.admits(namespace),
       );
       if (admitting.length === 0) continue;
+      // `gained` are the addresses that the object has got so far, and `left` those that it gives up.
       if (!admitting.some((pool) => this.#limits.hasRoom(pool, namespace, ip, { gained, left: [] }))) return;
       gained.push(ip);
     }
@@ -140,10 +143,10 @@ class VipAllocator {
   }
 
   assign(resource: VirtualServiceResource): readonly AssignedAddress[] | undefined {
-    const { rejections, claims } = this.#input;
+    const { rejections, wantedAddresses } = this.#input;
     this.#problems = [];
-    this.#chosen = [];
-    const waitReason = claims?.waiting[ownerName(resource)];
+    this.#chosenAddresses = [];
+    const waitReason = wantedAddresses?.waiting[ownerName(resource)];
     const assigned =
       waitReason === undefined
         ? this.#assignAll(resource)
@@ -152,9 +155,9 @@ class VipAllocator {
     const ips = isServed ? assigned.map(({ ip }) => ip) : [];
     this.#limits.add(resource.metadata.namespace, ips);
     for (const ip of ips) this.#taken.add(ip);
-    if (!isServed && this.#chosen.length > 0) {
+    if (!isServed && this.#chosenAddresses.length > 0) {
       // Otherwise rejected VirtualServices could empty a pool.
-      for (const ip of this.#chosen) this.#taken.delete(ip);
+      for (const ip of this.#chosenAddresses) this.#taken.delete(ip);
       this.#searches.clear();
     }
     for (const problem of this.#problems)
@@ -166,17 +169,17 @@ class VipAllocator {
   /** The recorded addresses that satisfy the requests, by index. */
   #recordedFor(resource: VirtualServiceResource): ReadonlyMap<number, IpAddress> {
     const requests = requestedAddresses(resource.spec);
-    const { pools, claims, records } = this.#input;
+    const { pools, wantedAddresses, records } = this.#input;
     const owner = ownerName(resource);
-    // A released address counts only if a pool still allows it, as for a new address, or if the status of its Service
-    // still shows it. The address of a node counts only while a pool with `announce.node` has it; only such a pool has
-    // `nodePorts`.
-    const recorded = (this.#recorded.get(owner) ?? []).filter(({ ip, isReleased }) =>
-      wasOfNode(records[ip]) || pools.nodeAddresses.includes(ip)
+    // Two kinds of recorded address count only on a condition. The address of a node counts only while a pool with
+    // `announce.node` has it; only such a pool has `nodePorts`. A released address counts only if a pool still admits
+    // it, as for a new address, or if the status of its Service still shows it.
+    const recorded = (this.#recordedByOwner.get(owner) ?? []).filter(({ ip, isReleased }) =>
+      wasNodeAddress(records[ip]) || pools.nodeAddresses.includes(ip)
         ? pools.findAdmittingPool(ip, resource.metadata.namespace)?.nodePorts !== undefined
         : !isReleased ||
           pools.findAdmittingPool(ip, resource.metadata.namespace) !== undefined ||
-          claims?.published[owner]?.includes(ip) === true,
+          wantedAddresses?.published[owner]?.includes(ip) === true,
     );
     const kept = matchRequests(requests, recorded, pools);
     return new Map(
@@ -191,7 +194,7 @@ class VipAllocator {
     const recorded = this.#recordedFor(resource);
     const [{ chooseNodeAddress }, { namespace }] = [this.#input.pools, resource.metadata];
     const assigned: AssignedAddress[] = [];
-    const hasRoom: HasRoom = (pool, ip) =>
+    const hasRoom: NamespaceLimitCheck = (pool, ip) =>
       pool.maxPerNamespace === undefined ||
       this.#limits.hasRoom(pool, resource.metadata.namespace, ip, {
         gained: assigned.map((address) => address.ip),
@@ -231,14 +234,14 @@ class VipAllocator {
     kept: ReadonlyMap<number, IpAddress>,
   ): readonly IpAddress[] {
     const staying = [...kept.values()];
-    return (this.#recorded.get(ownerName(resource)) ?? [])
+    return (this.#recordedByOwner.get(ownerName(resource)) ?? [])
       .filter(({ ip, isReleased }) => !isReleased && this.#input.records[ip]?.holders.length === 1)
       .flatMap(({ ip }) => (staying.includes(ip) ? [] : ip));
   }
 
   /**
-   * Whether a pool has assigned an address before an ARP probe showed that another host has it, and the address has
-   * never been served. It is then replaced.
+   * Whether the address must be replaced: an ARP probe has shown that another host has it, and this VirtualService has
+   * never been served on it.
    */
   #belongsToOtherHost(resource: VirtualServiceResource, ip: IpAddress): boolean {
     if (!this.#input.policy.isUnservable(ip)) return false;
@@ -248,7 +251,7 @@ class VipAllocator {
 
   /** Keeps a recorded address. If the policy now forbids it, it is not served, and no other address replaces it. */
   #keep(resource: VirtualServiceResource, index: number, ip: IpAddress): AssignedAddress | undefined {
-    if (this.#isForbidden(resource, index, ip)) return undefined;
+    if (this.#rejectIfForbidden(resource, index, ip)) return undefined;
     const pool = this.#input.pools.findAdmittingPool(ip, resource.metadata.namespace);
     if (pool === undefined) {
       this.#input.rejections.warn({
@@ -267,11 +270,11 @@ class VipAllocator {
     resource: VirtualServiceResource,
     index: number,
     { ip, pool: poolName }: AddressRequest & { kind: 'fixed' },
-    hasRoom: HasRoom,
+    hasRoom: NamespaceLimitCheck,
   ): AssignedAddress | undefined {
-    if (this.#isForbidden(resource, index, ip)) return undefined;
+    if (this.#rejectIfForbidden(resource, index, ip)) return undefined;
     const { namespace } = resource.metadata;
-    if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
+    if (poolName !== undefined && !this.#checkNamedPool(resource, index, poolName)) return undefined;
     const poolsWithAddress = this.#input.pools
       .containing(ip)
       .filter(({ name }) => (poolName ?? name) === name);
@@ -302,11 +305,11 @@ class VipAllocator {
     resource: VirtualServiceResource,
     index: number,
     { family, pool: poolName, sharedAs }: AddressRequest & { kind: 'pool' },
-    hasRoom: HasRoom,
+    hasRoom: NamespaceLimitCheck,
   ): AssignedAddress | undefined {
     const { pools } = this.#input;
     const { namespace } = resource.metadata;
-    if (poolName !== undefined && !this.#hasPool(resource, index, poolName)) return undefined;
+    if (poolName !== undefined && !this.#checkNamedPool(resource, index, poolName)) return undefined;
     const candidates =
       poolName === undefined
         ? pools.list.filter((pool) => pool.isDefault && pool.admits(namespace))
@@ -331,7 +334,7 @@ class VipAllocator {
       return this.#reject(resource, index, 'PoolExhausted', this.#describeExhausted(candidates, family));
     }
     this.#taken.add(free.ip);
-    if (sharedAs === undefined) this.#chosen.push(free.ip);
+    if (sharedAs === undefined) this.#chosenAddresses.push(free.ip);
     return free;
   }
 
@@ -365,12 +368,12 @@ class VipAllocator {
   #isInUse(ip: IpAddress): boolean {
     const { records, releases, otherAddresses } = this.#input;
     if (otherAddresses?.has(ip) === true) return true;
-    this.#realServers ??= this.#input.realServerAddresses();
-    return records[ip] !== undefined || releases?.has(ip) === true || this.#realServers.has(ip);
+    this.#realServerAddresses ??= this.#input.realServerAddresses();
+    return records[ip] !== undefined || releases?.has(ip) === true || this.#realServerAddresses.has(ip);
   }
 
   /** Whether the named pool exists and admits the namespace. Otherwise the request is rejected. */
-  #hasPool(resource: VirtualServiceResource, index: number, name: string): boolean {
+  #checkNamedPool(resource: VirtualServiceResource, index: number, name: string): boolean {
     const pool = this.#input.pools.get(name);
     const { namespace } = resource.metadata;
     if (pool === undefined) {
@@ -385,7 +388,7 @@ class VipAllocator {
     return true;
   }
 
-  #isForbidden(resource: VirtualServiceResource, index: number, ip: IpAddress): boolean {
+  #rejectIfForbidden(resource: VirtualServiceResource, index: number, ip: IpAddress): boolean {
     const { policy, pools } = this.#input;
     const rejection = pools.nodeAddresses.includes(ip) ? policy.checkNodeAddress(ip) : policy.checkVip(ip);
     if (rejection === undefined) return false;

@@ -5,8 +5,8 @@ import type { Pools } from './pools.ts';
 import type { VipFault } from './vip-faults.ts';
 
 /** `knownUplinks` also has the uplinks that are down, and `defaultDevices` are the interfaces of the default route. */
-type Facts = Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;
-type Announcements = Pick<Pools, 'isRouted' | 'isAnnouncedByL2'>;
+type UplinkFacts = Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;
+type PoolAnnouncements = Pick<Pools, 'isRouted' | 'isAnnouncedByL2'>;
 
 /**
  * Chooses the device of a VIP. Inside the subnet of an uplink, the VIP is bound to that uplink and announced:
@@ -14,7 +14,7 @@ type Announcements = Pick<Pools, 'isRouted' | 'isAnnouncedByL2'>;
  * arp_ignore=1, to an ARP request. The longest prefix wins, then the order of the uplinks. A VIP of an L2 pool is
  * announced outside the subnets too. Any other VIP is routed to us and bound to `lvs0`.
  */
-export function placeVip(vip: IpAddress, facts: Facts, pools: Announcements): VipBinding {
+export function placeVip(vip: IpAddress, facts: UplinkFacts, pools: PoolAnnouncements): VipBinding {
   const routed = { vip, device: routedVipDevice, announce: false };
   if (pools.isRouted(vip)) return routed;
   const device =
@@ -27,7 +27,11 @@ export function placeVip(vip: IpAddress, facts: Facts, pools: Announcements): Vi
  * Returns the bindings of a service's VIP. One that is announced outside the subnets is on `lvs0` as well (`isDual`),
  * because routers may have a route for it to any director instead of resolving it.
  */
-export function placeServedVip(vip: IpAddress, facts: Facts, pools: Announcements): readonly VipBinding[] {
+export function placeServedVip(
+  vip: IpAddress,
+  facts: UplinkFacts,
+  pools: PoolAnnouncements,
+): readonly VipBinding[] {
   const binding = placeVip(vip, facts, pools);
   const isInSubnet =
     (findUplink(vip, facts.uplinks) ?? findUplink(vip, facts.knownUplinks ?? [])) !== undefined;
@@ -39,14 +43,17 @@ export function placeServedVip(vip: IpAddress, facts: Facts, pools: Announcement
 }
 
 /** Returns the VIPs of L2 pools that have no uplink. They stay on `lvs0`, where clients with a route still get them. */
-export function listUnannounced(bindings: readonly VipBinding[], pools: Announcements): readonly IpAddress[] {
+export function listVipsWithoutUplink(
+  bindings: readonly VipBinding[],
+  pools: PoolAnnouncements,
+): readonly IpAddress[] {
   return bindings.flatMap(({ vip, announce, isDual }) =>
     !announce && isDual !== true && pools.isAnnouncedByL2(vip) && !pools.isRouted(vip) ? [vip] : [],
   );
 }
 
 export function findUnannouncedVips({ acceptedServices }: DesiredState): readonly VipFault[] {
-  return acceptedServices.unannounced.map((vip) => ({
+  return acceptedServices.vipsWithoutUplink.map((vip) => ({
     ip: vip,
     severity: 'error',
     reason: 'NoUplinkForAddress',
@@ -64,7 +71,7 @@ export function findUnannouncedVips({ acceptedServices }: DesiredState): readonl
  */
 function chooseUplink(
   vip: IpAddress,
-  { uplinks, knownUplinks = uplinks, defaultDevices }: Facts,
+  { uplinks, knownUplinks = uplinks, defaultDevices }: UplinkFacts,
 ): string | undefined {
   // While its own interface is down, the VIP must not move to another network.
   const knownUplink = findUplink(vip, knownUplinks);

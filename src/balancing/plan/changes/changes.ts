@@ -15,18 +15,18 @@ import { compareTables, type TableComparison } from './compare-tables.ts';
 import { collectDrainSettings, nextDrainCheckMs } from './drain.ts';
 import { computeDesiredRules } from './desired-rules.ts';
 import type { DiffContext } from './leaving-servers.ts';
-import { emptyPhases, inOrder, type Phases } from './order.ts';
+import { emptyPhases, listChangesInOrder, type ChangePhases } from './order.ts';
 import { holdBackOwnPods } from './own-pods.ts';
 import { computeVipOwnership, formatBinding, type VipOwnership } from './ownership.ts';
 import { pruneAllocations } from './prune-allocations.ts';
 import { addService, editService, removeService } from './service-diff.ts';
-import { withoutStrongerSysctls, type SysctlValues } from './stronger-sysctls.ts';
+import { withoutAdminRaisedSysctls, type SysctlValues } from './stronger-sysctls.ts';
 import type { ChangePlan, ChangesInput, DesiredVirtualService, Rejection } from '../types.ts';
 import { vipOrMarkOf, createVipMatcher } from '../addresses/mark-allocation.ts';
 import { withInterceptions } from './intercept-actions.ts';
 
 /**
- * Computes the changes of one reconcile in a safe order (see `Phases`), and what the ledger (the director's state file)
+ * Computes the changes of one reconcile in a safe order (see `ChangePhases`), and what the ledger (the director's state file)
  * must contain before the first change.
  *
  * Equal states give no change. Our entries are edited in place; only the repair of a stale route
@@ -82,7 +82,7 @@ export function computeChanges(
   const mayResumeOwnPods = input.desired.nodePaths !== undefined && phases.deletedServers.length > 0;
 
   return {
-    changes: inOrder(phases),
+    changes: listChangesInOrder(phases),
     packetRules: rules,
     sysctls,
     drains: context.drains,
@@ -177,7 +177,7 @@ function desiredSysctls(
   rules: PacketRules,
   sysctlsBefore: SysctlValues,
 ): SysctlProfile {
-  const profile = withoutStrongerSysctls(input.desired.sysctls, input.observed.sysctls, sysctlsBefore);
+  const profile = withoutAdminRaisedSysctls(input.desired.sysctls, input.observed.sysctls, sysctlsBefore);
   // `expire_nodest_conn=1` lets IPVS choose another server for a SYN that matches an old connection entry. A client
   // needs that if it reuses its source port after its server has failed, or if it repeats a SYN because the director
   // has dropped the server's reset.
@@ -213,7 +213,7 @@ function warnOfMovedClients(object: ObjectRef): Rejection {
 function diffPacketRules(
   desiredRules: PacketRules,
   { observed, previousPacketRules }: ChangesInput,
-  phases: Phases,
+  phases: ChangePhases,
 ): void {
   const rulesInForce = observed.packetRules;
   if (rulesInForce !== undefined && isSamePacketRules(desiredRules, rulesInForce)) return;

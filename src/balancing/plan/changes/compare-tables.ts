@@ -28,6 +28,7 @@ export function compareTables(
   };
 }
 
+/** The three `if…` functions select keys for `caches.join`, which leaves out a key whose result is undefined. */
 function ifOutdated(desired: Desired, observed: Observed): true | undefined {
   return desired && (observed === undefined || !isUpToDate(observed, desired) || undefined);
 }

@@ -9,8 +9,8 @@ import { formatRealServerKey, formatVirtualServiceKey } from '#ipvs/pure';
  */
 export interface RepairLog {
   /**
-   * When the first history in `entries` expires. Until then a reconcile need not visit them, which matters because they
-   * cover the whole IPVS table after a flush.
+   * When the first history in `entries` expires. Until then a reconcile need not visit the histories. That saves time
+   * after a flush of the IPVS table, when every entry of the table has one.
    */
   readonly firstExpiryMs: number;
   /** The keys name the repaired entries, as `entryOfChange` and `repairSubjects` do. */
@@ -116,7 +116,7 @@ export function isRepair(change: Change): boolean {
     case 'bindVip':
       return change.isRepair;
     case 'releaseVip':
-      // We release only our own addresses, and they are not ours after that.
+      // Releasing a VIP is never a repair: we release only our own addresses, and afterwards they are no longer ours.
       return false;
   }
 }
@@ -163,7 +163,7 @@ export interface WriterHints {
 }
 
 /** Names the program that probably changes the entries, and the remedy; undefined if the hints point to none. */
-export function likelyWriter({ interfaces, processes }: WriterHints): string | undefined {
+export function describeLikelyWriter({ interfaces, processes }: WriterHints): string | undefined {
   const suspects: readonly (readonly [isThere: boolean, writer: string])[] = [
     [
       interfaces.includes('kube-ipvs0'),
@@ -195,7 +195,8 @@ export function describeConflictingWriter(
   const more = contested.length > maxNamedEntries ? ` and ${contested.length - maxNamedEntries} more` : '';
   const writer = contested.every(isNetworkManagerEntry)
     ? 'a network manager; "lvs-operator doctor" names its settings'
-    : (likelyWriter(hints) ?? `another program on this host; find out ${describeWhatToLookFor(first)}`);
+    : (describeLikelyWriter(hints) ??
+      `another program on this host; find out ${describeWhatToLookFor(first)}`);
   return (
     `${named}${more} ${contested.length === 1 ? 'is' : 'are'} changed repeatedly, probably by ${writer}.` +
     (contested.every((entry) => entry === packetRulesEntry) ? '' : ' Repairs wait up to a minute.')

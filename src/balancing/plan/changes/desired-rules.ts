@@ -13,7 +13,7 @@ import type { IpvsTable } from '#ipvs/pure';
 import { collectNatReplyPorts, collectRefusalPorts } from '../host/nat-reply-ports.ts';
 import { pairServices } from '../host/service-pairs.ts';
 import type { Allocations, DesiredState, RuleSources } from '../types.ts';
-import { findLeftovers, withLeftovers, type Leftovers } from './leftover-rules.ts';
+import { findServiceRuleNeeds, withLeftoverRules, type ServiceRuleNeeds } from './leftover-rules.ts';
 
 interface DesiredRulesInput extends RuleSources {
   readonly services: DesiredState['services'];
@@ -32,7 +32,7 @@ interface RuleInputs extends RuleSources {
    * By service key: what the rules must still cover besides the desired state, such as the ports of draining services
    * and of other programs' services.
    */
-  readonly leftovers: ReadonlyMap<string, Leftovers>;
+  readonly leftovers: ReadonlyMap<string, ServiceRuleNeeds>;
   /**
    * The ports from which NAT servers reply, by the servers' network. A firewall in FORWARD must accept these packets.
    */
@@ -47,24 +47,24 @@ const lastRules = cacheSlot<RuleInputs & { readonly rules: PacketRules }>();
 
 /**
  * Computes the iptables rules of a reconcile. They are joined by address from `parts`, each of which has the rules of
- * one VirtualService or address, and from what draining services still need (`withLeftovers`). Only addresses whose
+ * one VirtualService or address, and from what draining services still need (`withLeftoverRules`). Only addresses whose
  * inputs have changed since the last reconcile are computed again.
  */
 export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): PacketRules {
-  const { parts, host, rulesInForce = emptyPacketRules } = input;
+  const { parts, host: hostWideRules, rulesInForce = emptyPacketRules } = input;
   const servicePairs = pairServices(input, caches);
-  const leftovers = caches.map(findLeftovers, servicePairs);
-  // `acceptIn` lists the chains in which the host's firewall denies packets, so that ours must be accepted there. With
-  // `leavesFirewall`, the firewall's owner does that.
-  const isForwardDenied = host.acceptIn?.some((chain) => chain.endsWith('FORWARD')) === true;
+  const leftovers = caches.map(findServiceRuleNeeds, servicePairs);
+  // `acceptIn` lists the chains in which the host's firewall denies packets, so that our rules must accept the
+  // services' packets there. With `leavesFirewall`, the firewall's owner accepts them instead.
+  const isForwardDenied = hostWideRules.acceptIn?.some((chain) => chain.endsWith('FORWARD')) === true;
   const natReplyPorts = collectNatReplyPorts(
-    isForwardDenied && host.leavesFirewall !== true ? servicePairs : emptyMap,
+    isForwardDenied && hostWideRules.leavesFirewall !== true ? servicePairs : emptyMap,
     caches,
   );
   const refusalPorts = collectRefusalPorts(servicePairs, caches);
   const sources = {
     parts,
-    host,
+    host: hostWideRules,
     leftovers,
     natReplyPorts,
     refusalPorts,
@@ -77,7 +77,7 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   ];
 
   const slot = caches.slot(lastRules);
-  const last = isSameList(slot.last?.host.acceptIn, host.acceptIn) ? slot.last : undefined;
+  const last = isSameList(slot.last?.host.acceptIn, hostWideRules.acceptIn) ? slot.last : undefined;
   // Draining services and obsolete VIPs copy their rules from the kernel, so a change in the kernel affects them too.
   const changedInKernel = last === undefined ? [] : listChangedAddresses(last.rulesInForce, rulesInForce);
   const affected = new Set([
@@ -93,7 +93,7 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
     // `answers` is the rule list that lets the replies of NAT servers through the firewall, and `refusals` the one that
     // queues their TCP resets.
     const serverRules = { answers: natReplyPorts.get(vip) ?? [], refusals: refusalPorts.get(vip) ?? [] };
-    return withLeftovers(joinAddressRules([...desiredRules, serverRules]), {
+    return withLeftoverRules(joinAddressRules([...desiredRules, serverRules]), {
       vip,
       leftovers: (leftoverKeysByVip.get(vip) ?? []).flatMap((key) => leftovers.get(key) ?? []),
       isObsoleteVip: sources.obsoleteVips.has(vip),
@@ -102,7 +102,7 @@ export function computeDesiredRules(input: DesiredRulesInput, caches: Caches): P
   };
   caches.visits.count += affected.size;
   const edits = new Map([...affected].map((vip) => [vip, rulesOf(vip)]));
-  slot.last = { ...sources, rules: editPacketRules(last?.rules ?? emptyPacketRules, host, edits) };
+  slot.last = { ...sources, rules: editPacketRules(last?.rules ?? emptyPacketRules, hostWideRules, edits) };
   return slot.last.rules;
 }
 
@@ -138,6 +138,6 @@ function vipsOfPart({
 }
 
 /** Lists the VIPs of a leftover's `spans`, which are ranges of ports on an address. */
-function vipsOfLeftovers(leftovers: Leftovers | undefined): readonly IpAddress[] {
+function vipsOfLeftovers(leftovers: ServiceRuleNeeds | undefined): readonly IpAddress[] {
   return leftovers?.spans.map(({ vip }) => vip) ?? [];
 }

@@ -18,7 +18,7 @@ export const drainRecheckMs = 1000;
  * What is needed to start or continue the drain of a real server. `service` and `realServer` are their keys in the IPVS
  * table.
  */
-export interface DrainStart {
+export interface DrainInput {
   readonly service: string;
   readonly realServer: string;
   readonly reason: DrainRecord['reason'];
@@ -34,7 +34,7 @@ export interface DrainStart {
  * Creates or continues the record of a draining real server. A record from an earlier reconcile, or from before a
  * restart, keeps its start. Its deadline moves only when the settings or the endpoint's own deadline have changed.
  */
-export function drainRecord(start: DrainStart, before: DrainRecord | undefined): DrainRecord {
+export function nextDrainRecord(start: DrainInput, before: DrainRecord | undefined): DrainRecord {
   const { service, realServer, reason, settings, nowMs } = start;
   const sinceMs = before?.sinceMs ?? nowMs;
   const ownDeadlineMs = start.ownDeadlineMs ?? before?.ownDeadlineMs;
@@ -56,7 +56,7 @@ export function drainRecord(start: DrainStart, before: DrainRecord | undefined):
  * servers get the shorter drain time for flows (`udpMs`), capped by their own deadline.
  */
 function drainDeadlineMs(
-  { settings, isUdp }: Pick<DrainStart, 'settings' | 'isUdp'>,
+  { settings, isUdp }: Pick<DrainInput, 'settings' | 'isUdp'>,
   sinceMs: number,
   ownDeadlineMs: number | undefined,
 ): number {
@@ -74,7 +74,7 @@ export function collectDrainSettings(
   leftoverKeys: readonly string[],
   caches: Caches,
 ): ChangePlan['drainSettings'] {
-  const desiredSettings = caches.memo(toRecord, caches.map(unlessDefault, desired.services), {});
+  const desiredSettings = caches.memo(toRecord, caches.map(nonDefaultSettingsOf, desired.services), {});
   const leftoverSettings = leftoverKeys.flatMap((key) =>
     drainSettings?.[key] ? [[key, drainSettings[key]] as const] : [],
   );
@@ -83,7 +83,7 @@ export function collectDrainSettings(
     : { ...desiredSettings, ...Object.fromEntries(leftoverSettings) };
 }
 
-function unlessDefault(
+function nonDefaultSettingsOf(
   { drain }: DesiredVirtualService,
   _key: string,
   _inputs: object,
@@ -97,7 +97,7 @@ function toRecord(settings: ReadonlyMap<string, DrainSettings>): ChangePlan['dra
 }
 
 /** Shifts a drain after the wall clock was set forward by `byMs`. */
-export function moveDrain(record: DrainRecord, byMs: number): DrainRecord {
+export function shiftDrainTimes(record: DrainRecord, byMs: number): DrainRecord {
   const { sinceMs, deadlineMs, idleSinceMs, ownDeadlineMs } = record;
   return {
     ...record,

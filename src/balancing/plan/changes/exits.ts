@@ -1,10 +1,10 @@
 /** Decides what happens to the clients of a real server that leaves a kernel service. */
 import { schedulerTraits } from '#api';
 import type { VirtualServiceConfig } from '#ipvs/pure';
-import { defaultDrainSettings, type DrainSettings, type Intent, type ServerFault } from '../types.ts';
+import { defaultDrainSettings, type DrainSettings, type ServerIntent, type ServerFault } from '../types.ts';
 
 /**
- * Why a real server leaves. Most reasons are the `Intent` of a server that is still in the desired state, such as
+ * Why a real server leaves. Most reasons are the `ServerIntent` of a server that is still in the desired state, such as
  * `Failed`, `Unready`, `Terminating`, `Drained` (by the user), `Standby` (not needed now) or `ForceRemoved` (without a
  * drain). `Serving` means that it is configured with weight 0, and must leave because it fails its check or its
  * scheduler cannot skip it. The other reasons are:
@@ -13,7 +13,7 @@ import { defaultDrainSettings, type DrainSettings, type Intent, type ServerFault
  * - `Inherited`: it had left before a failover, and the new VRRP master has added it again at weight 0, for the
  *   connections that it has taken over from the old master.
  */
-export type LeaveReason = Intent | 'Moved' | 'Removed' | 'Inherited';
+export type LeaveReason = ServerIntent | 'Moved' | 'Removed' | 'Inherited';
 
 /**
  * What happens to the open connections of a leaving server:
@@ -78,16 +78,16 @@ export function exitOf(
   const isDead = fault !== undefined && (fault !== 'Refusing' || context.udpPorts <= 1);
   const losesFlows = reason === 'Inherited' || ((isDead || reason === 'Unready') && context.hasOtherServers);
   // An unready pod keeps its connections, as behind kube-proxy, unless the user has chosen a drain timeout.
-  const isKept =
+  const keepsTcp =
     reason === 'Serving' ||
     reason === 'Moved' ||
     (reason === 'Unready' && drain.timeoutMs === defaultDrainSettings.timeoutMs);
   // A server that sends no packets (`Silent`) and has UDP flows is deleted without waiting for its TCP connections,
   // because only the deletion moves its flows to other servers.
-  const isClosed = losesFlows && context.hasFlows && fault === 'Silent';
+  const closesTcp = losesFlows && context.hasFlows && fault === 'Silent';
   const isCut = reason === 'ForceRemoved' || (refusesAtWeightZero(config) && reason !== 'Moved');
   return {
-    tcp: isCut ? 'Cut' : isClosed ? 'Close' : isKept ? 'Keep' : 'Drain',
+    tcp: isCut ? 'Cut' : closesTcp ? 'Close' : keepsTcp ? 'Keep' : 'Drain',
     // A moved server stays in its old service while it has UDP flows, because a VRRP backup can attach the synchronised
     // flows only to a server of that service.
     udp: isCut || losesFlows ? 'Cut' : reason === 'Moved' && !hasFailed ? 'Keep' : 'Drain',

@@ -32,7 +32,7 @@ export function formatChange(change: Change): string {
     case 'setSysctl':
       return `~ sysctl ${change.path} = ${change.value} (was ${change.was ?? 'unreadable'})`;
     case 'setPacketRules':
-      return `~ iptables rules: ${countRules(change.rules)}`;
+      return `~ iptables rules: ${formatRuleCounts(change.rules)}`;
     case 'bindVip':
       return `+ address ${change.binding.vip} on ${change.binding.device}${change.binding.announce ? ', announced' : ''}`;
     case 'releaseVip':
@@ -102,7 +102,7 @@ export function formatServerConfig(config: RealServerConfig): string {
   return `${forwarding}${encapsulation} weight ${weight}${thresholds}`;
 }
 
-function countRules({ vips, claims, sourceNat, mssClamps }: PacketRules): string {
+function formatRuleCounts({ vips, claims, sourceNat, mssClamps }: PacketRules): string {
   const parts = [
     `${vips.length} addresses with default reject`,
     `${claims.length} open ports`,

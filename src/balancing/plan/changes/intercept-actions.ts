@@ -1,12 +1,12 @@
 import { networkOfHost } from '#base';
 import type { Interception, HostWideRules } from '#host-network/pure';
 import { formatVirtualServiceKey } from '#ipvs/pure';
-import { exemptionsIn } from '../host/interceptions.ts';
+import { overlappingExemptions } from '../host/interceptions.ts';
 import type { ChangesInput, DesiredInterception } from '../types.ts';
 
 type Input = Pick<ChangesInput, 'desired' | 'observed' | 'isComplete'>;
 
-const keyOf = ({ family, mark }: Pick<Interception, 'family' | 'mark'>): string =>
+const serviceKeyOf = ({ family, mark }: Pick<Interception, 'family' | 'mark'>): string =>
   formatVirtualServiceKey({ kind: 'mark', family, mark });
 
 /**
@@ -19,14 +19,15 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
   const desiredInterceptions = desired.acceptedServices.interceptions.map(
     ({ whenUnavailable, ...traffic }) => ({
       ...traffic,
-      action: chooseAction(keyOf(traffic), whenUnavailable, input),
+      action: chooseAction(serviceKeyOf(traffic), whenUnavailable, input),
     }),
   );
   // A service that is no longer desired keeps its rules while it is in the kernel. It drains only once all objects have
   // been read (`isComplete`), because until then it may merely be unread.
   const leavingInterceptions = (observed.packetRules?.interceptions ?? [])
     .filter(
-      (interception) => !desired.services.has(keyOf(interception)) && observed.table.has(keyOf(interception)),
+      (interception) =>
+        !desired.services.has(serviceKeyOf(interception)) && observed.table.has(serviceKeyOf(interception)),
     )
     .map((interception): Interception => (isComplete ? { ...interception, action: 'Drain' } : interception));
   const allInterceptions = [...desiredInterceptions, ...leavingInterceptions];
@@ -35,16 +36,19 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
   // could pass a request back and forth.
   const serverAddresses = allInterceptions
     .flatMap((interception) => [
-      desired.services.get(keyOf(interception)),
-      observed.table.get(keyOf(interception)),
+      desired.services.get(serviceKeyOf(interception)),
+      observed.table.get(serviceKeyOf(interception)),
     ])
     .flatMap((service) =>
       [...(service?.realServers.values() ?? [])].map(({ key }) => networkOfHost(key.rip)),
     );
   const interceptions = allInterceptions.map((interception) => ({
     ...interception,
-    exemptSources: exemptionsIn(interception.sources, [...interception.exemptSources, ...serverAddresses]),
-    exemptDestinations: exemptionsIn(interception.destinations, [
+    exemptSources: overlappingExemptions(interception.sources, [
+      ...interception.exemptSources,
+      ...serverAddresses,
+    ]),
+    exemptDestinations: overlappingExemptions(interception.destinations, [
       ...interception.exemptDestinations,
       ...serverAddresses,
     ]),
@@ -54,7 +58,8 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
 
 /**
  * Chooses what happens to new connections. With a usable server, IPVS gets them (`Serve`). Without one, they are
- * rejected (`Refuse`) or routed past IPVS. With `Drain`, IPVS still keeps the open ones; with `Route`, it gets nothing.
+ * rejected (`Refuse`) or routed past IPVS (`Drain`, `Route`). With `Drain`, IPVS still gets the packets of open
+ * connections. With `Route`, it gets no packets.
  */
 function chooseAction(
   key: string,

@@ -18,10 +18,10 @@ import {
   type DrainIndex,
   type DrainRecord,
 } from '../types.ts';
-import { countUdpPorts, drainRecord, isUdpService, stepDrain, type DrainStart } from './drain.ts';
+import { countUdpPorts, nextDrainRecord, isUdpService, stepDrain, type DrainInput } from './drain.ts';
 import { exitOf, refusesAtWeightZero, type LeaveReason, type ServerExit } from './exits.ts';
-import { ipvsChange, type Phases } from './order.ts';
-import { findRegrouped } from './regrouped.ts';
+import { ipvsChange, type ChangePhases } from './order.ts';
+import { findSuccessorService } from './regrouped.ts';
 
 /** The input and the results of one comparison with the IPVS table. */
 export interface DiffContext {
@@ -29,7 +29,7 @@ export interface DiffContext {
   /** The drain records of earlier reconciles, by the keys of service and server (`formatEntry`). */
   readonly previousDrains: DrainIndex;
   /** The changes collected so far, grouped by the step of the reconcile in which they are applied. */
-  readonly phases: Phases;
+  readonly phases: ChangePhases;
   /** Drain records after this reconcile. */
   readonly drains: DrainRecord[];
   /**
@@ -84,7 +84,7 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
     return observed.config.weight;
   }
   const exitDecision = findExit(leaving, previousDrain);
-  const { exit, start } = exitDecision;
+  const { exit, drainStart } = exitDecision;
   const { active, inactive, persistent } = observed.connections;
   const isPersistent = (service.config.flags & serviceFlags.PERSISTENT) !== 0;
   // A server that the user has drained keeps its persistent clients (`Stay`). A failing or terminating one must lose
@@ -99,7 +99,8 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
   }
   if (record !== undefined) context.drains.push(record);
   else if (active + inactive > 0) context.servicesToRecount.add(key);
-  context.hasConnectionsToLostServer ||= exit.isLost && active + inactive > 0 && !start.isUdp;
+  // `exit.isLost` means that the server is failing or going away.
+  context.hasConnectionsToLostServer ||= exit.isLost && active + inactive > 0 && !drainStart.isUdp;
   // The connection counts are current only once the server has weight 0. Until then, assume that it has persistent
   // clients.
   const mayHaveClients =
@@ -116,7 +117,7 @@ export function drainOrDelete(leaving: LeavingServer): number | undefined {
   const change = ipvsChange({ type: 'editRealServer', ...target, config }, reason, owner);
   // A server that has `Moved` to the successor of its service keeps its weight until the iptables rules lead clients
   // there.
-  phases.quiesced.push(exitDecision.why === 'Moved' ? { ...change, awaitsRules: true } : change);
+  phases.quiesced.push(exitDecision.leaveReason === 'Moved' ? { ...change, awaitsRules: true } : change);
   return 0;
 }
 
@@ -125,15 +126,15 @@ function findExit(
   { key, service, serverKey, observed, desired, context: { input } }: LeavingServer,
   previousDrain: DrainRecord | undefined,
 ): {
-  readonly why: LeaveReason;
+  readonly leaveReason: LeaveReason;
   readonly exit: ServerExit;
-  readonly start: DrainStart;
-  readonly hasFlows: boolean;
+  readonly drainStart: DrainInput;
+  readonly hasUdpFlows: boolean;
 } {
   const { desired: desiredNow, previous, nowMs } = input;
   // After a change of `portGrouping`, another kernel service succeeds a service that is no longer desired.
   const findSuccessorIn = (desiredState = desiredNow) =>
-    desired ? undefined : findRegrouped(service.key, observed.key, desiredState);
+    desired ? undefined : findSuccessorService(service.key, observed.key, desiredState);
   const successor = findSuccessorIn();
   const server = desired ? desired.realServers.get(serverKey) : successor?.server;
   const previousService = previous?.services.get(key);
@@ -153,26 +154,31 @@ function findExit(
   // service, and then does not drain like a pure UDP service.
   const hasTcp = service.key.kind === 'mark' && observed.connections.active > 0;
   const isUdp = !hasTcp && isUdpService(service.key, desiredNow.allocations.marks);
-  const hasFlows = udpPorts > 0 && observed.connections.inactive > 0;
-  const why = intent === 'Serving' && !desired ? 'Moved' : intent;
+  const hasUdpFlows = udpPorts > 0 && observed.connections.inactive > 0;
+  const leaveReason = intent === 'Serving' && !desired ? 'Moved' : intent;
   // If the service was on a port of the node's own address, and the pool no longer lists that port, its servers go at
   // once. During a drain, IPVS would keep clients from the host's own program on that port.
-  const exit = exitOf(isReturnedToHost(service.key, desiredNow) ? 'ForceRemoved' : why, server?.fault, {
-    config: (desired ?? successor?.service ?? service).config,
-    drain,
-    udpPorts,
-    hasFlows,
-    hasOtherServers:
-      !desired || (udpPorts > 0 && [...desired.realServers.values()].some(({ config }) => config.weight > 0)),
-  });
+  const exit = exitOf(
+    isReturnedToHost(service.key, desiredNow) ? 'ForceRemoved' : leaveReason,
+    server?.fault,
+    {
+      config: (desired ?? successor?.service ?? service).config,
+      drain,
+      udpPorts,
+      hasFlows: hasUdpFlows,
+      hasOtherServers:
+        !desired ||
+        (udpPorts > 0 && [...desired.realServers.values()].some(({ config }) => config.weight > 0)),
+    },
+  );
   const reason = desired === undefined ? 'ServiceRemoved' : server === undefined ? 'Removed' : 'Drained';
   // A deadline in the past ends the drain at once.
   const ownDeadlineMs = isUdp && exit.udp === 'Cut' ? 0 : server?.drainDeadlineMs;
   return {
-    why,
+    leaveReason,
     exit,
-    hasFlows,
-    start: { service: key, realServer: serverKey, reason, settings: drain, ownDeadlineMs, isUdp, nowMs },
+    hasUdpFlows,
+    drainStart: { service: key, realServer: serverKey, reason, settings: drain, ownDeadlineMs, isUdp, nowMs },
   };
 }
 
@@ -185,27 +191,40 @@ function findExit(
  */
 function advanceDrain(
   { service, desired, observed }: LeavingServer,
-  { exit, start, hasFlows, keepsClients }: ReturnType<typeof findExit> & { readonly keepsClients: boolean },
+  {
+    exit,
+    drainStart,
+    hasUdpFlows,
+    keepsClients,
+  }: ReturnType<typeof findExit> & { readonly keepsClients: boolean },
   previousDrain: DrainRecord | undefined,
 ): { readonly record?: DrainRecord; readonly end?: ChangeReason | undefined } {
   const { active, inactive } = observed.connections;
-  const { isUdp, nowMs, settings } = start;
+  const { isUdp, nowMs, settings } = drainStart;
   const isKept = (isUdp ? exit.udp : exit.tcp) === 'Keep';
   const staysWithoutDeadline =
-    (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && desired !== undefined && !hasFlows;
+    (isUdp ? inactive : active) > 0 ? isKept : exit.keepsPlace && desired !== undefined && !hasUdpFlows;
   if (staysWithoutDeadline && observed.config.weight === 0 && exit.tcp !== 'Cut') return {};
-  const { record, end } = stepDrain(drainRecord(start, previousDrain), observed, nowMs, keepsClients);
-  const immediateEndReason = start.reason === 'Drained' ? 'Drained' : 'Removed';
+  const { record, end } = stepDrain(
+    nextDrainRecord(drainStart, previousDrain),
+    observed,
+    nowMs,
+    keepsClients,
+  );
+  const immediateEndReason = drainStart.reason === 'Drained' ? 'Drained' : 'Removed';
   if (exit.tcp === 'Cut')
     return {
       record,
       end: refusesAtWeightZero((desired ?? service).config) ? immediateEndReason : 'DrainDeadline',
     };
   const { sinceMs, idleSinceMs = Infinity } = record;
-  // In a service with both TCP and UDP, flows move only when the server is deleted. That happens `closeGraceMs` after
-  // its last active TCP connection, or with `Close`, that long after the start of the drain.
+  // In a service with both TCP and UDP, flows move only when the server is deleted. They must move at once (`Cut`), or
+  // after `udpMs` (`endsMixedFlows`). The server is then deleted `closeGraceMs` after its last active TCP connection,
+  // or with `Close`, that long after the start of the drain.
   const mustMoveUdpFlows =
-    hasFlows && !isUdp && (exit.udp === 'Cut' || (exit.endsMixedFlows && nowMs - sinceMs >= settings.udpMs));
+    hasUdpFlows &&
+    !isUdp &&
+    (exit.udp === 'Cut' || (exit.endsMixedFlows && nowMs - sinceMs >= settings.udpMs));
   const isCutShort =
     mustMoveUdpFlows && nowMs - (exit.tcp === 'Close' ? sinceMs : idleSinceMs) >= closeGraceMs;
   if (isCutShort) return { record, end: end ?? 'DrainDeadline' };

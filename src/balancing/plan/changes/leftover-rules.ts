@@ -7,14 +7,14 @@ import {
   type PortSpan,
   type VipClaim,
 } from '#host-network/pure';
-import { markOf, spansOf, type ServicePair } from '../host/service-pairs.ts';
+import { markOf, listClientPortSpans, type ServicePair } from '../host/service-pairs.ts';
 import { hasOwnerFlag } from '../types.ts';
 
 /**
  * What the iptables rules must know of a kernel service, besides what its VirtualService asks for. Services and real
  * servers stay in the kernel while they drain, and need their rules for that long.
  */
-export interface Leftovers {
+export interface ServiceRuleNeeds {
   /** A `Draining` service is ours, and no longer desired. */
   readonly kind: 'Desired' | 'Draining' | 'Foreign';
   /**
@@ -32,12 +32,12 @@ export interface Leftovers {
 }
 
 /** Returns undefined for a service that needs no rules besides the desired ones. */
-export function findLeftovers(
+export function findServiceRuleNeeds(
   pair: ServicePair,
   _key: string,
   _inputs: object,
-  last: Leftovers | undefined,
-): Leftovers | undefined {
+  last: ServiceRuleNeeds | undefined,
+): ServiceRuleNeeds | undefined {
   const { observed } = pair;
   // `bridged` is set while `bridgeEdits` keeps some servers, or the `Whole` service, although the objects no longer
   // have them.
@@ -57,10 +57,10 @@ export function findLeftovers(
   const mark = markOf(pair);
   if (kind === 'Desired' && !hasLeavingNat && !hasDirectReturn) return undefined;
   if (kind === 'Foreign' && mark !== undefined) return undefined;
-  return keepIfEqual<Leftovers>(last, {
+  return keepIfEqual<ServiceRuleNeeds>(last, {
     kind,
     isBridged,
-    spans: spansOf(pair),
+    spans: listClientPortSpans(pair),
     mark,
     hasLeavingNat,
     hasDirectReturn,
@@ -83,7 +83,7 @@ function listMethods(service: ServicePair['desired' | 'observed']): readonly str
 
 interface LeftoverInput {
   readonly vip: IpAddress;
-  readonly leftovers: readonly Leftovers[];
+  readonly leftovers: readonly ServiceRuleNeeds[];
   /** Whether the VIP is bound where it is not wanted. */
   readonly isObsoleteVip: boolean;
   /** The rules that the kernel has for this VIP now. */
@@ -95,7 +95,7 @@ interface LeftoverInput {
  * drain. If two services have rules for a port, the desired one wins: the port is open either way, and the mark of the
  * old service must not capture its packets. Services of other programs on our addresses stay open as well.
  */
-export function withLeftovers(
+export function withLeftoverRules(
   desired: AddressRules,
   { vip, leftovers, isObsoleteVip, rulesInForce }: LeftoverInput,
 ): AddressRules {

@@ -21,7 +21,7 @@ import type { Change, ChangeReason } from '../types.ts';
  * 11. `deletedServices`: they are empty now.
  * 12. `releasedVips`: no service has used them since an earlier reconcile.
  */
-export interface Phases {
+export interface ChangePhases {
   readonly sysctls: Change[];
   readonly newServices: Change[];
   readonly serviceEdits: Change[];
@@ -36,7 +36,7 @@ export interface Phases {
   readonly releasedVips: Change[];
 }
 
-export function emptyPhases(): Phases {
+export function emptyPhases(): ChangePhases {
   return {
     sysctls: [],
     newServices: [],
@@ -53,7 +53,7 @@ export function emptyPhases(): Phases {
   };
 }
 
-export function inOrder(phases: Phases): readonly Change[] {
+export function listChangesInOrder(phases: ChangePhases): readonly Change[] {
   return [
     ...phases.sysctls,
     ...phases.newServices,

@@ -22,7 +22,7 @@ export function computeVipOwnership(
   const desiredBindings = caches.keyed(keyOfDesired, desired.vips);
   // A device can have one address with several prefixes.
   const observedAddresses = caches.group(keyOfObserved, caches.keyed(itself, observed.addresses));
-  const undesiredAddresses = caches.join(ifUnwanted, [observedAddresses, desiredBindings]);
+  const undesiredAddresses = caches.join(ifUndesired, [observedAddresses, desiredBindings]);
   const missing = new Set(caches.join(ifMissing, [desiredBindings, observedAddresses]).values());
   const ownUndesired = caches.join(ifOwn, [undesiredAddresses, caches.keyed(keyOfOwned, ownedVips)]);
   const obsolete = [...ownUndesired.keys()].toSorted().flatMap((key) => ownUndesired.get(key) ?? []);
@@ -36,13 +36,15 @@ export function computeVipOwnership(
 
 type Addresses = readonly ObservedAddress[] | undefined;
 
-/** These two functions are equal, because `Caches` keeps one result for each function, so each use needs its own. */
+/**
+ * `Caches` keeps one result for each function. So each use needs a function of its own, although these two do the same.
+ */
 const keyOfDesired = (binding: VipBinding) => formatBinding(binding);
 const keyOfOwned = (binding: VipBinding) => formatBinding(binding);
 const itself = (address: ObservedAddress) => address;
 const keyOfObserved = ({ ip, device }: ObservedAddress) => formatBinding({ vip: ip, device });
 const vipOf = ({ vip }: VipBinding) => [vip];
-const ifUnwanted = (present: Addresses, wanted: unknown) => (wanted === undefined ? present : undefined);
+const ifUndesired = (present: Addresses, wanted: unknown) => (wanted === undefined ? present : undefined);
 const ifMissing = (wanted: VipBinding | undefined, present: Addresses) =>
   present === undefined ? wanted : undefined;
 

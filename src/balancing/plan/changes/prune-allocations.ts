@@ -1,7 +1,7 @@
 import type { AddressHolder, VirtualAddressSpec } from '#api';
 import { flatten, ipFamily, isSameInputs, objectKey, type Caches, type IpAddress } from '#base';
 import { formatVirtualServiceKey, type VirtualServiceKey } from '#ipvs/pure';
-import { editRecords, keyRecords } from '../addresses/address-records.ts';
+import { editRecords, toRecordMap } from '../addresses/address-records.ts';
 import type { AddressRecords, Allocations, ChangesInput } from '../types.ts';
 import type { VipOwnership } from './ownership.ts';
 
@@ -14,9 +14,9 @@ export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches
   const { desired, observed, isComplete } = input;
   // Nothing is removed until every kind of object has been read completely once.
   if (!isComplete) return desired.allocations;
-  const markServices = caches.join(ifMarkService, [desired.services, observed.table]);
+  const markServices = caches.join(trueIfMarkService, [desired.services, observed.table]);
   const keptAllocations = {
-    addresses: forgetDrained(input, vips, caches),
+    addresses: removeDrainedHolders(input, vips, caches),
     marks: caches.memo(keepUsedMarks, desired.allocations.marks, { services: markServices }),
   };
   return isSameInputs(keptAllocations, desired.allocations) ? desired.allocations : keptAllocations;
@@ -24,7 +24,7 @@ export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches
 
 type Service = { readonly key: VirtualServiceKey } | undefined;
 
-const ifMarkService = (desired: Service, observed: Service) =>
+const trueIfMarkService = (desired: Service, observed: Service) =>
   (desired ?? observed)?.key.kind === 'mark' || undefined;
 
 function keepUsedMarks(
@@ -42,14 +42,17 @@ function keepUsedMarks(
  * Removes deleted VirtualServices from the address records, once nothing of theirs drains on the address. A record
  * lists the VirtualServices that use its address as `holders`.
  */
-function forgetDrained(
+function removeDrainedHolders(
   { desired, observed }: ChangesInput,
   { obsolete, desiredVips }: VipOwnership,
   caches: Caches,
 ): AddressRecords {
   const records = desired.allocations.addresses;
-  const addressesByHolder = caches.index(holdersOf, keyRecords(records, caches));
-  const addressesOfUnserved = caches.join(unlessServed, [addressesByHolder, desired.acceptedServices.plans]);
+  const addressesByHolder = caches.index(holdersOf, toRecordMap(records, caches));
+  const addressesOfUnserved = caches.join(addressesIfUnserved, [
+    addressesByHolder,
+    desired.acceptedServices.plans,
+  ]);
   if (addressesOfUnserved.size === 0) return records;
   const rejected = new Set(
     desired.rejections.flatMap(({ object }) => (object.kind === 'VirtualService' ? objectKey(object) : [])),
@@ -65,13 +68,15 @@ function forgetDrained(
       return observed.table.has(service) && !desired.services.has(service);
     });
   const edits = flatten(addressesOfUnserved).map((ip) => {
-    const { holders: all = [] } = records[ip] ?? {};
-    const holders = all.filter((holder) => exists(objectKey(holder)) || isDraining(ip as IpAddress, holder));
+    const { holders: recordedHolders = [] } = records[ip] ?? {};
+    const holders = recordedHolders.filter(
+      (holder) => exists(objectKey(holder)) || isDraining(ip as IpAddress, holder),
+    );
     return [ip, holders.length === 0 ? undefined : { ...records[ip], holders }] as const;
   });
   return editRecords(records, new Map(edits), caches);
 }
 
 const holdersOf = ({ holders }: VirtualAddressSpec) => holders.map(objectKey);
-const unlessServed = (ips: readonly string[] | undefined, plan: unknown) =>
+const addressesIfUnserved = (ips: readonly string[] | undefined, plan: unknown) =>
   plan === undefined ? ips : undefined;

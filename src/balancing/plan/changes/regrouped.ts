@@ -22,7 +22,7 @@ interface Successor {
  * Finds the kernel service that has taken over the VIPs and a port of a removed one, as after a change of
  * `portGrouping`, and the server in it. IPVS cannot move connections between the two.
  */
-export function findRegrouped(
+export function findSuccessorService(
   key: VirtualServiceKey,
   serverKey: RealServerKey,
   desired: DesiredState,
@@ -35,7 +35,7 @@ export function findRegrouped(
  * After a change of `portGrouping`, a server gets its clients from the old kernel service until the iptables rules lead
  * them to the new one. Lists the entries (`formatEntry`) that such servers have in their new services.
  */
-export function listMovingServers(
+export function listRegroupedEntries(
   table: Pick<IpvsTable, 'entries'>,
   desired: DesiredState,
 ): readonly string[] {

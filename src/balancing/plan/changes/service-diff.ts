@@ -19,9 +19,10 @@ import { drainOrDelete, isDeadWithConnections, type DiffContext } from './leavin
 import { ipvsChange } from './order.ts';
 
 /**
- * Adds a service that the kernel does not have. Real servers that drain are not added. In this file, each change goes
- * into one of the `phases`, which are applied in a fixed order. The reason `Drift` means that the desired state is
- * unchanged, so another program has changed the kernel. A server is quiesced if it has weight 0.
+ * Adds a service that the kernel does not have. Real servers that drain are not added.
+ * In this file, each change goes into one of the `phases`, which are applied in a fixed order. The reason `Drift` means
+ * that the desired state is unchanged, so another program has changed the kernel. A server is quiesced if it has weight
+ * 0.
  */
 export function addService(key: string, desired: DesiredVirtualService, context: DiffContext): void {
   const { phases, input } = context;
@@ -124,8 +125,9 @@ export function removeService(key: string, observed: ObservedVirtualService, con
     });
     isEmpty &&= weight === undefined;
   }
-  // A service that a change of `portGrouping` replaces keeps serving with some of its servers until the new rules are
-  // written. It needs the fallback flag of `mh` and `sh` for the others, which have weight 0 already.
+  // After a change of `portGrouping`, a new service replaces this one. Some servers of this one keep their weight until
+  // the new iptables rules are written (`awaitsRules`). The others have weight 0 already, so `mh` and `sh` need their
+  // fallback flag.
   const config = withFallback(
     observed.config,
     phases.quiesced.slice(quiescedBefore).some((change) => 'awaitsRules' in change),
@@ -183,6 +185,7 @@ function diffRealServer(difference: RealServerDiffInput): number | undefined {
   if (observedServer === undefined)
     reason = isDrift && previousServer.intent === server.intent && !server.fault ? 'Drift' : 'New';
   else if (isAdopted) reason = 'Adopted';
+  // `Restored` is the reason for a server that was draining and is desired again.
   else if (context.previousDrains.has(formatEntry(key, serverKey))) reason = 'Restored';
   else if (isDrift) reason = 'Drift';
   else if (isQuiesced) reason = 'Quiesced';

@@ -12,7 +12,7 @@ const raisedByDirector: ReadonlySet<string> = new Set([expireNodestConnPath, dro
  * @param originalValues the values before a director first wrote them. After a crash, they show whether a high value is
  * the administrator's, or one that the director had raised itself.
  */
-export function withoutStrongerSysctls(
+export function withoutAdminRaisedSysctls(
   profile: SysctlProfile,
   observed: SysctlProfile,
   originalValues: SysctlValues,

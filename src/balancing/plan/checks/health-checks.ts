@@ -41,20 +41,20 @@ export function isSameChecks(a: readonly CheckedServer[], b: readonly CheckedSer
 interface CheckHistory {
   /**
    * The health that servers had in the kernel services that a change of `portGrouping` has replaced
-   * (`describeFormerHealth`).
+   * (`inheritCheckStates`).
    */
-  readonly former?: ReadonlyMap<string, CheckStart>;
-  /** The entries that still get their clients from such a replaced service (`listMovingServers`). */
-  readonly moving?: ReadonlySet<string>;
+  readonly formerHealth?: ReadonlyMap<string, CheckStart>;
+  /** The entries that still get their clients from such a replaced service (`listRegroupedEntries`). */
+  readonly movingEntries?: ReadonlySet<string>;
   /** Whether the previous process was isolated, so that it kept silent servers in use. */
   readonly wasIsolated?: boolean | undefined;
 }
 
 /**
- * Returns the checks that should run, each with the state in which it starts: `kept` continues a state as if probes had
- * proved it, and `new` is an assumption until the first probe. Until the first probes complete, a server in the kernel
- * keeps the state that its weight there shows, so a director restart or a new check neither empties the table nor
- * readmits a failed server.
+ * Returns the checks that should run, each with the state in which it starts. A `kept` state continues as if probes had
+ * proved it. A `new` state is only assumed until the first probe. A server that is in the kernel starts in the state
+ * that its weight there shows, so that a director restart or a new check neither empties the table nor readmits a
+ * failed server.
  * @param isFirstReconcile true in the first reconcile of this process: a server that is then missing from our services
  * was removed by the previous process
  */
@@ -62,7 +62,7 @@ export function describeChecks(
   checked: readonly CheckedServer[],
   table: Pick<IpvsTable, 'get'>,
   isFirstReconcile: boolean,
-  { former = emptyMap, moving = new Set(), wasIsolated = false }: CheckHistory = {},
+  { formerHealth = emptyMap, movingEntries = new Set(), wasIsolated = false }: CheckHistory = {},
 ): readonly Check[] {
   // Checks that share a probe all begin with the state of the first. So the entries whose kernel weight says most about
   // health come first:
@@ -72,7 +72,7 @@ export function describeChecks(
   // 3: the kernel does not have the service.
   const uncertainty = ({ entry, serviceKey, serverKey, service }: CheckedServer): number => {
     const servers = table.get(serviceKey)?.realServers;
-    if (!servers?.get(serverKey)?.config.weight && !moving.has(entry)) return servers ? 1 : 3;
+    if (!servers?.get(serverKey)?.config.weight && !movingEntries.has(entry)) return servers ? 1 : 3;
     return wasIsolated || service.policy.panicThresholdPercent > 0 ? 2 : 0;
   };
   return (isFirstReconcile ? checked.toSorted((a, b) => uncertainty(a) - uncertainty(b)) : checked).map(
@@ -82,8 +82,10 @@ export function describeChecks(
       tenant: checkedServer.server.owner.namespace,
       policy: checkedServer.check.policy,
       start:
-        (former.size === 0 ? undefined : former.get(keyAcrossRegrouping(checkedServer, 'address'))) ??
-        (moving.has(checkedServer.entry)
+        (formerHealth.size === 0
+          ? undefined
+          : formerHealth.get(keyAcrossRegrouping(checkedServer, 'address'))) ??
+        (movingEntries.has(checkedServer.entry)
           ? { kind: 'kept', isUp: true }
           : initialHealthOf(checkedServer, table.get(checkedServer.serviceKey), isFirstReconcile)),
     }),
@@ -94,7 +96,7 @@ export function describeChecks(
  * Returns the states in which checks start after a change of `portGrouping`. That change replaces the kernel services,
  * and their servers begin as healthy as they were.
  */
-export function describeFormerHealth(
+export function inheritCheckStates(
   removed: readonly CheckedServer[],
   stateOf: (entry: string) => CheckState | undefined,
 ): ReadonlyMap<string, CheckStart> {
@@ -134,10 +136,10 @@ function initialHealthOf(
   const { weight } = observed.config;
   // The object sets weight 0, so the weight in the kernel does not show the server's health.
   if (weight === 0 && server.config.weight === 0) return { kind: 'new', initialState: check.initialState };
-  // A server at weight 0 starts as `new`, and so returns after one good probe, unless the weight shows that it has
-  // failed its check. The weight does not show that if this process was running already, if `onFailure: Remove` would
-  // have deleted the server, or if a lost quorum may have set it.
-  return weight === 0 && (!isFirstReconcile || policy.hasOwnQuorum || policy.onFailure === 'Remove')
+  // Weight 0 proves a failed check only in the first reconcile, and only if the service has neither `onFailure:
+  // Remove`, which would have deleted the server, nor a configured quorum, whose loss may have set the weight. Without
+  // that proof, the server starts as `new`, and so returns after one good probe.
+  return weight === 0 && (!isFirstReconcile || policy.hasConfiguredQuorum || policy.onFailure === 'Remove')
     ? { kind: 'new', initialState: 'Down' }
     : { kind: 'kept', isUp: weight > 0 };
 }

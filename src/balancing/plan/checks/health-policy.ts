@@ -12,7 +12,7 @@ const nodeStartDelayMs = 3000;
 export const defaultHealthPolicy: HealthPolicy = {
   onFailure: 'Quiesce',
   quorum: defaultQuorum,
-  hasOwnQuorum: false,
+  hasConfiguredQuorum: false,
   expectedUp: undefined,
   panicThresholdPercent: 0,
   slowStartMs: undefined,
@@ -25,7 +25,7 @@ export function healthPolicyOf(spec: VirtualServiceSpec): HealthPolicy {
   return {
     onFailure,
     quorum: quorumOf(quorum),
-    hasOwnQuorum: quorum !== undefined,
+    hasConfiguredQuorum: quorum !== undefined,
     expectedUp: spec.expectedUp,
     panicThresholdPercent,
     slowStartMs: slowStart?.durationSeconds ? slowStart.durationSeconds * 1000 : undefined,
@@ -49,8 +49,8 @@ export function quorumOf(spec: QuorumSpec | undefined): QuorumPolicy {
 }
 
 /** Whether health checks, a quorum, slow start or a start delay can change the weights or servers of a service. */
-export function needsHealth({ policy, realServers }: DesiredVirtualService): boolean {
-  if ((policy.slowStartMs ?? policy.startDelayMs) !== undefined || policy.hasOwnQuorum) return true;
+export function isAffectedByHealth({ policy, realServers }: DesiredVirtualService): boolean {
+  if ((policy.slowStartMs ?? policy.startDelayMs) !== undefined || policy.hasConfiguredQuorum) return true;
   for (const { check, isSorry } of realServers.values()) if (check !== undefined || isSorry) return true;
   return false;
 }

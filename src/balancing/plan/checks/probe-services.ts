@@ -58,39 +58,40 @@ export function addProbeServices(
   facts: DirectorFacts,
   caches = new Caches(),
 ): DesiredState {
-  const probedServices = caches.map(ifProbedThrough, desired.services);
+  const probedServices = caches.map(ifProbedThroughVip, desired.services);
   if (probedServices.size === 0) return desired;
   const sources = caches.keep(lastSources, new ProbeSources(facts));
-  const { services, marks, uplinks, warnings } = caches.memo(routeServices, probedServices, {
+  const { services, marks, uplinks, warnings } = caches.memo(addProbeRoutes, probedServices, {
     sources,
     marks: desired.allocations.marks,
   });
   return {
     ...desired,
-    services: caches.join(preferRouted, [desired.services, services]),
+    services: caches.join(preferWithProbeRoutes, [desired.services, services]),
     allocations: marks.isUnchanged ? desired.allocations : { ...desired.allocations, marks: marks.all },
-    sysctls: caches.keep(lastSysctls, acceptLocal(desired.sysctls, uplinks)),
+    sysctls: caches.keep(lastSysctls, withAcceptLocal(desired.sysctls, uplinks)),
     rejections: [...desired.rejections, ...warnings],
   };
 }
 
-const preferRouted = (service?: DesiredVirtualService, routed?: DesiredVirtualService) => routed ?? service;
+const preferWithProbeRoutes = (service?: DesiredVirtualService, routed?: DesiredVirtualService) =>
+  routed ?? service;
 
 /**
  * Gives each server that is probed through its VIP a route: a mark, and a service for that mark. Services with the same
  * VIP, server and forwarding share one route, so all services are handled in one pass.
  */
-function routeServices(
+function addProbeRoutes(
   probed: DesiredState['services'],
   { sources, marks: recordedMarks }: Pick<RouteInputs, 'sources'> & Pick<Allocations, 'marks'>,
   caches: Caches,
 ) {
   const marks = new ProbeMarks(recordedMarks);
-  const routed = sortByKey(probed).map(([key, service]) => {
+  const routed = sortServicesByKey(probed).map(([key, service]) => {
     const serverMarks = caches
       .memo(nameRoutes, service, { sources })
       .map((route) => route && marks.get(route.name, route.vip));
-    return [key, caches.memo(routeService, service, { sources, marks: serverMarks })] as const;
+    return [key, caches.memo(addRoutesToService, service, { sources, marks: serverMarks })] as const;
   });
   return {
     services: new Map([
@@ -104,7 +105,9 @@ function routeServices(
 }
 
 /** Sorts services by key, because new marks must not depend on the order in which the services have appeared. */
-export function sortByKey(services: DesiredState['services']): readonly [string, DesiredVirtualService][] {
+export function sortServicesByKey(
+  services: DesiredState['services'],
+): readonly [string, DesiredVirtualService][] {
   return [...services].toSorted(([a], [b]) => compareText(a, b));
 }
 
@@ -114,7 +117,7 @@ export function sortByKey(services: DesiredState['services']): readonly [string,
  */
 function nameRoutes({ realServers }: DesiredVirtualService, { sources }: Pick<RouteInputs, 'sources'>) {
   return [...realServers.values()].map((server) => {
-    const vip = isProbedThrough(server) ? server.check?.probe.target.ip : undefined;
+    const vip = isProbedThroughVip(server) ? server.check?.probe.target.ip : undefined;
     const hasRoute = vip !== undefined && sources.nearest(server.key.rip, ipFamily(vip)) !== undefined;
     return hasRoute ? { name: nameProbeRoute(vip, server), vip } : undefined;
   });
@@ -130,11 +133,11 @@ export function hasProbeRoute({ probe }: Pick<ServerCheck, 'probe'>, table: Pick
   return (table.get(key)?.realServers.size ?? 0) > 0;
 }
 
-function ifProbedThrough(service: DesiredVirtualService): DesiredVirtualService | undefined {
-  return [...service.realServers.values()].some(isProbedThrough) ? service : undefined;
+function ifProbedThroughVip(service: DesiredVirtualService): DesiredVirtualService | undefined {
+  return [...service.realServers.values()].some(isProbedThroughVip) ? service : undefined;
 }
 
-function isProbedThrough({ check }: DesiredRealServer): boolean {
+function isProbedThroughVip({ check }: DesiredRealServer): boolean {
   return check?.goesThroughService === true;
 }
 
@@ -160,13 +163,13 @@ interface RouteInputs {
   readonly marks: readonly (number | undefined)[];
 }
 
-function routeService(service: DesiredVirtualService, { sources, marks }: RouteInputs): RoutedService {
+function addRoutesToService(service: DesiredVirtualService, { sources, marks }: RouteInputs): RoutedService {
   const warnings = new RejectionList();
   const routes: ProbeRoute[] = [];
   const probeServices: (readonly [string, DesiredVirtualService])[] = [];
   const realServers = new Map<string, DesiredRealServer>();
   for (const [index, [serverKey, server]] of [...service.realServers].entries()) {
-    if (!isProbedThrough(server)) {
+    if (!isProbedThroughVip(server)) {
       realServers.set(serverKey, server);
       continue;
     }
@@ -312,7 +315,7 @@ export function probeService(
   };
 }
 
-function acceptLocal(sysctls: SysctlProfile, uplinks: ReadonlySet<string>): SysctlProfile {
+function withAcceptLocal(sysctls: SysctlProfile, uplinks: ReadonlySet<string>): SysctlProfile {
   if (uplinks.size === 0) return sysctls;
   const names = [...uplinks].toSorted();
   return new Map([...sysctls, ...names.map((name) => [`net/ipv4/conf/${name}/accept_local`, '1'] as const)]);

@@ -4,23 +4,23 @@ import { probeSpecOf } from '#health/pure';
 import type { ObjectProblem, ServerCheck } from '../types.ts';
 
 /** Formats a problem of a health check as a sentence about the field at `path` of its object. */
-export function checkMessage(path: FieldPath, message: string): string {
+export function formatCheckProblem(path: FieldPath, message: string): string {
   return `${formatFieldPath(path)}: ${message}.`;
 }
 
 /** Returns why a check cannot run, or undefined if it can. */
-export function checkProblem(spec: HealthCheckSpec): FieldError | undefined {
+export function findCheckProblem(spec: HealthCheckSpec): FieldError | undefined {
   const result = probeSpecOf(spec);
   // A result with both an error and a `spec` is a probe that can run, although no response can pass it.
   return result.ok || result.spec !== undefined ? undefined : { path: result.path, message: result.message };
 }
 
-/** Like `checkProblem`, and also rejects a script that this host may not run. */
-export function checkProblemOnHost(
+/** Like `findCheckProblem`, and also rejects a script that this host may not run. */
+export function findCheckProblemOnHost(
   spec: HealthCheckSpec,
   { hasCluster, scripts }: { readonly hasCluster: boolean; readonly scripts?: readonly string[] | undefined },
 ): FieldError | undefined {
-  if (spec.script === undefined) return checkProblem(spec);
+  if (spec.script === undefined) return findCheckProblem(spec);
   if (hasCluster)
     return { path: ['script'], message: 'no object of a cluster can run a program; use another check' };
   const { name } = spec.script;
@@ -30,7 +30,7 @@ export function checkProblemOnHost(
 }
 
 /** Warns about a check that runs but that no server can pass. A sorry server or panic mode can still serve. */
-export function warnOfCheck(
+export function warnOfUnpassableCheck(
   object: ObjectRef,
   checkPath: FieldPath,
   spec: HealthCheckSpec | undefined,
@@ -38,7 +38,7 @@ export function warnOfCheck(
   const result = spec && probeSpecOf(spec);
   if (result === undefined || result.ok) return undefined;
   const path = [...checkPath, ...result.path];
-  const message = `${checkMessage(path, result.message)} Until then no real server passes this check.`;
+  const message = `${formatCheckProblem(path, result.message)} Until then no real server passes this check.`;
   return { object, path, reason: 'HealthCheckInvalid', message };
 }
 
@@ -52,7 +52,7 @@ const kubeProxyRestartMs = 30_000;
  * @param target.vip address of the service, for probes that go through it
  * @param target.isNode whether the target is a node, which is probed for ready pods
  */
-export function serverCheck(
+export function buildServerCheck(
   spec: HealthCheckSpec,
   target: {
     readonly rip: IpAddress;
@@ -77,7 +77,7 @@ export function serverCheck(
     },
     policy: isNode ? nodePolicy : policy,
     initialState: spec.initialState,
-    isDamped: spec.flapDamping !== false,
+    hasFlapDamping: spec.flapDamping !== false,
     goesThroughService: isThroughVip,
   };
 }

@@ -9,19 +9,25 @@ import type {
   DirectorFacts,
   VipProbe,
 } from '../types.ts';
-import { nameProbeRoute, ProbeMarks, probeService, ProbeSources, sortByKey } from './probe-services.ts';
+import {
+  nameProbeRoute,
+  ProbeMarks,
+  probeService,
+  ProbeSources,
+  sortServicesByKey,
+} from './probe-services.ts';
 import { isInterceptMark } from '#host-network/pure';
 
 /**
- * Each probe through a VIP needs a firewall mark and a mark service in the kernel, which leads it to one server, so
- * their number is limited. Further servers are assessed only by sampled client traffic.
+ * Each probe through a VIP needs its own firewall mark, and an IPVS service for that mark which leads to a single
+ * server. So the number of these probes is limited. Further servers are assessed only by sampled client traffic.
  */
 const maxProbes = 256;
 
 /**
  * Adds a probe through the VIP for each DR or TUN server that is checked at its own address. It shows whether the
- * server also responds on the VIP. The results are only reported and take no server out, so these probes are left out
- * wherever they would need a change of the host, or could fail while clients are served.
+ * server also responds on the VIP. The results are only reported, and take no server out. A probe is therefore left out
+ * if it would need a change of the host, or if it could fail although clients are served.
  */
 export function addVipProbes(
   desired: DesiredState,
@@ -29,7 +35,7 @@ export function addVipProbes(
   caches = new Caches(),
 ): DesiredState {
   const families = (['IPv4', 'IPv6'] as const).filter((family) => canReceiveReplies(family, facts));
-  const candidates = caches.map(ifCandidate, desired.services, { families });
+  const candidates = caches.map(serviceIfProbeable, desired.services, { families });
   const { services, marks, vipProbes } = caches.memo(chooseProbes, candidates, {
     facts,
     marks: desired.allocations.marks,
@@ -57,7 +63,7 @@ function chooseProbes(
   const directors = new Set([...facts.ownAddresses, ...(facts.otherDirectors ?? [])]);
   const services = new Map<string, DesiredVirtualService>();
   const vipProbes: VipProbe[] = [];
-  for (const [serviceKey, service] of sortByKey(candidates)) {
+  for (const [serviceKey, service] of sortServicesByKey(candidates)) {
     const family = virtualServiceFamily(service.key);
     if (vipProbes.length === maxProbes) break;
     for (const [realServer, server] of service.realServers) {
@@ -81,18 +87,19 @@ function chooseProbes(
 }
 
 /**
- * Whether this host accepts the replies to such probes. They come from the VIP, which is one of its own addresses. IPv4
- * drops them as forged unless an uplink has `accept_local`, and a stateful firewall does not expect them.
+ * Whether this host accepts the replies to probes through a VIP. The replies come from the VIP, which is one of the
+ * host's own addresses. IPv4 drops them as forged unless an uplink has `accept_local`, and a stateful firewall does not
+ * expect them.
  */
 function canReceiveReplies(family: IpFamily, facts: DirectorFacts): boolean {
   if (facts.denyingChains?.includes(`${family} INPUT`) === true) return false;
   // `TestsNew` only means that a firewall matches the state NEW. All other state rules may drop packets that conntrack
   // does not expect.
-  if (facts.stateRules?.some((rule) => rule !== 'TestsNew') === true) return false;
+  if (facts.conntrackStateRules?.some((rule) => rule !== 'TestsNew') === true) return false;
   return family === 'IPv6' || (facts.uplinksAcceptingLocal ?? []).length > 0;
 }
 
-function ifCandidate(
+function serviceIfProbeable(
   service: DesiredVirtualService,
   _key: string,
   { families }: { readonly families: readonly IpFamily[] },
@@ -104,12 +111,12 @@ function ifCandidate(
 }
 
 /**
- * Returns the probe of a server that should also be probed through the VIP. Nodes (only they have `members`) are left
+ * Returns the probe of a server that should also be probed through the VIP. Nodes (only they have `endpointCount`) are left
  * out, and so are checks that need a TLS Secret or CA bundle. So are NAT servers, because a probe from the director
  * would not take the return path of clients, and would prove nothing.
  */
-function probeOf({ config, check, members, intent }: DesiredRealServer): Probe | undefined {
-  if (config.forwarding === 'NAT' || members !== undefined || intent !== 'Serving') return undefined;
+function probeOf({ config, check, endpointCount, intent }: DesiredRealServer): Probe | undefined {
+  if (config.forwarding === 'NAT' || endpointCount !== undefined || intent !== 'Serving') return undefined;
   if (check === undefined || check.goesThroughService) return undefined;
   return tlsReferences(check.probe.spec.tls) === undefined ? check.probe : undefined;
 }

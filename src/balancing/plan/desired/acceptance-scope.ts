@@ -5,11 +5,11 @@ import {
   type VirtualServiceResource,
 } from '#api';
 import { append, objectKey, type Caches } from '#base';
-import { keyRecords } from '../addresses/address-records.ts';
+import { toRecordMap } from '../addresses/address-records.ts';
 import { namedAddresses } from '../addresses/served-addresses.ts';
 import { maxServices } from '../services/service-limit.ts';
 import type { PlanInput } from '../types.ts';
-import type { HostRules } from './host-rules.ts';
+import type { HostPlanInputs } from './host-rules.ts';
 
 /**
  * A set of VirtualServices, by `namespace/name`, whose acceptance can be decided apart from all others, with all
@@ -33,7 +33,7 @@ const targetScopeSize = 200;
  */
 export function isDecidedAsWhole(
   { virtualServices, releases }: PlanInput,
-  { pools, hasCluster }: HostRules,
+  { pools, hasCluster }: HostPlanInputs,
   caches: Caches,
 ): boolean {
   return (
@@ -62,21 +62,27 @@ export function listCompetedAddresses(resource: VirtualServiceResource | undefin
 /** Finds the VirtualServices that are tied to each other, because they name the same address or have it on record. */
 export class AddressTies {
   /** The VirtualServices that have each address on record, in the state file or in the cluster. */
-  readonly #holders: ReadonlyMap<string, readonly string[]>;
+  readonly #holdersByAddress: ReadonlyMap<string, readonly string[]>;
   readonly #addressesByHolder: ReadonlyMap<string, readonly string[]>;
   /** The VirtualServices that name each address in their specs. */
-  readonly #claimants: ReadonlyMap<string, readonly string[]>;
+  readonly #requestersByAddress: ReadonlyMap<string, readonly string[]>;
   readonly #services: PlanInput['virtualServices'];
 
   constructor({ virtualServices, addressRecords, allocations }: PlanInput, caches: Caches) {
     this.#services = virtualServices;
-    this.#holders = caches.join(listHolders, [keyRecords(allocations.addresses, caches), addressRecords]);
-    this.#addressesByHolder = caches.index(namesOfHolders, this.#holders);
-    this.#claimants = caches.index(listCompetedAddresses, virtualServices);
+    this.#holdersByAddress = caches.join(listHolders, [
+      toRecordMap(allocations.addresses, caches),
+      addressRecords,
+    ]);
+    this.#addressesByHolder = caches.index(namesOfHolders, this.#holdersByAddress);
+    this.#requestersByAddress = caches.index(listCompetedAddresses, virtualServices);
   }
 
   usersOf(address: string): readonly string[] {
-    return [...(this.#claimants.get(address) ?? []), ...(this.#holders.get(address) ?? [])];
+    return [
+      ...(this.#requestersByAddress.get(address) ?? []),
+      ...(this.#holdersByAddress.get(address) ?? []),
+    ];
   }
 
   /** Divides these VirtualServices, and all that are tied to them, into scopes that do not affect each other. */

@@ -18,8 +18,8 @@ import type { VipBinding } from '#host-network/pure';
 import { editRecords, listChangedKeys } from '../addresses/address-records.ts';
 import { acceptFloatingAddresses } from '../addresses/floating-addresses.ts';
 import { namedAddresses } from '../addresses/served-addresses.ts';
-import { listUnannounced, placeServedVip, placeVip } from '../addresses/vip-placement.ts';
-import { poolNeedsCluster } from '../needs-cluster.ts';
+import { listVipsWithoutUplink, placeServedVip, placeVip } from '../addresses/vip-placement.ts';
+import { checkStandaloneNamespaceSelector } from '../needs-cluster.ts';
 import { RejectionList } from '../rejections.ts';
 import { withServerList } from '../services/service-plan.ts';
 import type {
@@ -37,14 +37,15 @@ import {
   type AcceptanceScope,
 } from './acceptance-scope.ts';
 import { decideAcceptance, listServerAddresses, addWarnings } from './accepted-services.ts';
-import { findAffected, listMentions } from './host-changes.ts';
-import type { HostRules } from './host-rules.ts';
+import { findAffectedServices, listMentions } from './host-changes.ts';
+import type { HostPlanInputs } from './host-rules.ts';
 import { listInterceptions } from '../host/interceptions.ts';
 
 /** Which VirtualServices are accepted and which are rejected, and the input from which that was decided. */
 interface Decisions extends Pick<AcceptedServices, 'plans' | 'poolNames' | 'allocations'> {
   readonly input: PlanInput;
-  readonly rules: HostRules;
+  /** What planning derives from the host's facts and the pools alone. These are no iptables rules. */
+  readonly rules: HostPlanInputs;
   /** Whether all VirtualServices were decided together (`isDecidedAsWhole`). */
   readonly isDecidedTogether: boolean;
   /** Only for the VirtualServices that have any. */
@@ -66,7 +67,7 @@ const lastAcceptance = cacheSlot<AcceptedServices>();
  */
 export function* acceptServices(
   input: PlanInput,
-  rules: HostRules,
+  rules: HostPlanInputs,
   caches: Caches,
 ): PausableWork<AcceptedServices> {
   const slot = caches.slot(lastDecisions);
@@ -77,7 +78,7 @@ export function* acceptServices(
     caches,
   ));
   const poolWarnings = new RejectionList();
-  if (!rules.hasCluster) addWarnings(input.addressPools.map(poolNeedsCluster), poolWarnings);
+  if (!rules.hasCluster) addWarnings(input.addressPools.map(checkStandaloneNamespaceSelector), poolWarnings);
   // Floating addresses are those that directors hold without a VirtualService.
   const floating = caches.keep(
     lastFloating,
@@ -86,7 +87,7 @@ export function* acceptServices(
   const vips = caches.tally(vipsOf, plans);
   const { uplinks, knownUplinks, defaultDevices } = input.facts;
   const network = caches.keep(lastNetwork, { uplinks, knownUplinks, defaultDevices });
-  const bindingsByVip = caches.map(bindingsOfVip, caches.join(useOfVip, [vips, floating]), {
+  const bindingsByVip = caches.map(bindingsOfVip, caches.join(vipPurposeOf, [vips, floating]), {
     network,
     pools: rules.placement,
   });
@@ -96,7 +97,9 @@ export function* acceptServices(
     poolNames,
     bindings: caches.memo(flatten<VipBinding>, bindingsByVip, {}),
     floating,
-    unannounced: [...caches.map(findUnannounced, bindingsByVip, { pools: rules.placement }).values()],
+    vipsWithoutUplink: [
+      ...caches.map(findVipWithoutUplink, bindingsByVip, { pools: rules.placement }).values(),
+    ],
     // Interceptions are the services that have destination networks instead of VIPs.
     interceptions: listInterceptions({ plans, poolNames }, input, caches),
     rejections: [...caches.keep(lastPoolRejections, poolWarnings.list), ...flatten(rejections)],
@@ -106,7 +109,7 @@ export function* acceptServices(
 
 function* decide(
   input: PlanInput,
-  rules: HostRules,
+  rules: HostPlanInputs,
   last: Decisions | undefined,
   caches: Caches,
 ): PausableWork<Decisions> {
@@ -140,7 +143,8 @@ function* decide(
     yield;
   }
   const edited = { addresses: editRecords(input.allocations.addresses, records, caches), marks };
-  // If the state file lags behind, an equal result keeps the identity of the last one.
+  // `input.allocations` comes from the ledger, which may not have the last result yet. An equal result then keeps the
+  // identity of the last one.
   const lastResult = last?.allocations === input.allocations ? undefined : last?.allocations;
   const allocations = isSameInputs(input.allocations, edited)
     ? input.allocations
@@ -174,11 +178,11 @@ function findScopes(
   }
   if (isSame && resync.length === 0) return undefined;
   const ties = new AddressTies(input, caches);
-  const servicesByMention = caches.index(mentionsOf, virtualServices);
+  const servicesByDependency = caches.index(mentionsOf, virtualServices);
   const addresses = [
     ...edits.flatMap(({ oldValue }) => listCompetedAddresses(oldValue)),
     ...listEdits(last.input.addressRecords, addressRecords).map(({ key }) => key),
-    // The state file normally has what the last decisions have allocated.
+    // The ledger normally has what the last decisions have allocated, so few keys differ.
     ...listChangedKeys(last.allocations.addresses, allocations.addresses).filter(
       (ip) => !isNowServed(last.allocations.addresses[ip], allocations.addresses[ip]),
     ),
@@ -189,7 +193,7 @@ function findScopes(
     // The key of a firewall mark begins with the `namespace/name` of its VirtualService.
     ...listChangedKeys(last.allocations.marks, allocations.marks).flatMap((key) => key.split(' ', 1)),
     ...(allocations === last.input.allocations ? [] : caches.map(findError, last.rejections).keys()),
-    ...(findAffected(last.rules, rules, () => servicesByMention) ?? virtualServices.keys()),
+    ...(findAffectedServices(last.rules, rules, () => servicesByDependency) ?? virtualServices.keys()),
     ...resync,
   ]);
 }
@@ -209,10 +213,10 @@ function inputsOf({
   addressRecords,
   allocations,
   releases,
-  addressClaims,
+  wantedAddresses,
   otherAddresses,
 }: PlanInput): object {
-  return { addressRecords, allocations, releases, addressClaims, otherAddresses };
+  return { addressRecords, allocations, releases, wantedAddresses, otherAddresses };
 }
 
 /**
@@ -265,11 +269,11 @@ function replaceScope<Value>(
 
 const vipsOf = ({ vips }: VirtualServicePlan): readonly IpAddress[] => vips;
 
-const useOfVip = (servedVip: IpAddress | undefined) => (servedVip === undefined ? 'Floating' : 'Served');
+const vipPurposeOf = (servedVip: IpAddress | undefined) => (servedVip === undefined ? 'Floating' : 'Served');
 
 interface PlacementInputs {
   readonly network: Pick<DirectorFacts, 'uplinks' | 'knownUplinks' | 'defaultDevices'>;
-  readonly pools: HostRules['placement'];
+  readonly pools: HostPlanInputs['placement'];
 }
 
 function bindingsOfVip(
@@ -282,10 +286,10 @@ function bindingsOfVip(
   return keepIfEqual(last, pools.isManagedElsewhere(vip) ? [] : placeServedVip(vip, network, pools));
 }
 
-function findUnannounced(
+function findVipWithoutUplink(
   bindings: readonly VipBinding[],
   _vip: IpAddress,
   { pools }: Pick<PlacementInputs, 'pools'>,
 ): IpAddress | undefined {
-  return listUnannounced(bindings, pools)[0];
+  return listVipsWithoutUplink(bindings, pools)[0];
 }

@@ -11,12 +11,12 @@ import { resolveClaims } from '../addresses/claims.ts';
 import { warnOfFailoverAddresses } from '../addresses/failover-addresses.ts';
 import { findLastPool } from '../addresses/kept-addresses.ts';
 import { MarkAllocator, type MarkCandidate } from '../addresses/mark-allocation.ts';
-import { findMissingOnHost, rejectOnNode } from '../addresses/node-addresses.ts';
+import { findVipsMissingOnHost, rejectOnNodeAddress } from '../addresses/node-addresses.ts';
 import type { Pools } from '../addresses/pools.ts';
 import { allocateVips } from '../addresses/vip-allocation.ts';
 import { compareByAge } from '../age.ts';
-import { hasCluster, weightsNeedCluster, weightsNeedPrometheus } from '../needs-cluster.ts';
-import { rejectSorryServer } from '../real-servers/sorry-server.ts';
+import { hasCluster, warnOfStandaloneWeights, warnOfMissingPrometheus } from '../needs-cluster.ts';
+import { findSorryServerError } from '../real-servers/sorry-server.ts';
 import { RejectionList } from '../rejections.ts';
 import { planKernelServices, listPortRanges } from '../services/service-plan.ts';
 import { limitServices } from '../services/service-limit.ts';
@@ -34,7 +34,7 @@ import type {
   PlanInput,
   VirtualServicePlan,
 } from '../types.ts';
-import type { HostRules } from './host-rules.ts';
+import type { HostPlanInputs } from './host-rules.ts';
 import { rejectInterceptingService } from '../real-servers/intercept-servers.ts';
 import { admitInterceptions, networksOf } from '../services/intercept-admission.ts';
 
@@ -46,7 +46,7 @@ export interface AcceptInput extends Pick<
   | 'allocations'
   | 'addressRecords'
   | 'releases'
-  | 'addressClaims'
+  | 'wantedAddresses'
   | 'otherAddresses'
 > {
   /** The addresses of servers, which matter only while a pool assigns an address. */
@@ -55,7 +55,7 @@ export interface AcceptInput extends Pick<
 
 /** Decides which of these VirtualServices are served, and on which addresses, ports and marks. */
 export function decideAcceptance(
-  rules: HostRules,
+  rules: HostPlanInputs,
   input: AcceptInput,
 ): Pick<AcceptedServices, 'plans' | 'poolNames' | 'rejections' | 'allocations'> {
   const { facts, allocations, releases } = input;
@@ -111,7 +111,7 @@ function toMarkCandidate({ resource, addresses }: AcceptedAddresses): MarkCandid
 /** Returns the valid VirtualServices with their VIPs, oldest first, and rejects those that lose a conflict. */
 function assignAddresses(
   input: AcceptInput,
-  rules: HostRules,
+  rules: HostPlanInputs,
   rejections: RejectionList,
 ): readonly AcceptedAddresses[] {
   const { facts, releases } = input;
@@ -128,7 +128,7 @@ function assignAddresses(
     policy,
     records,
     releases,
-    claims: input.addressClaims,
+    wantedAddresses: input.wantedAddresses,
     otherAddresses: input.otherAddresses,
     // In a cluster, only the controller, which alone passes `releases`, applies the limits of pools.
     appliesLimits: !rules.hasCluster || releases !== undefined,
@@ -142,7 +142,7 @@ function assignAddresses(
   const claimants = limitServices(validServices, { records, hasTenants: rules.hasCluster }, rejections);
   const rejectOtherSettings = (resource: VirtualServiceResource): ObjectProblem | undefined =>
     rejectInterceptingService(resource, rules) ??
-    rejectSorryServer(
+    findSorryServerError(
       resource,
       networksOf(resource.spec).map(({ address }) => address),
       rules,
@@ -159,17 +159,17 @@ function listWarnings(
 ): readonly (ObjectProblem | undefined)[] {
   const general = resources.flatMap(warnOfVirtualService);
   if (hasCluster(facts)) return general;
-  const prometheusWarnings = facts.hasPrometheus === false ? resources.map(weightsNeedPrometheus) : [];
-  return [...general, ...resources.map(weightsNeedCluster), ...prometheusWarnings];
+  const prometheusWarnings = facts.hasPrometheus === false ? resources.map(warnOfMissingPrometheus) : [];
+  return [...general, ...resources.map(warnOfStandaloneWeights), ...prometheusWarnings];
 }
 
 /** Warns of VIPs that another program has already added to this host. */
 function warnOfHostAddresses(
   { resource, addresses }: AcceptedAddresses,
-  additional: ReadonlySet<IpAddress>,
+  addedByOtherPrograms: ReadonlySet<IpAddress>,
 ): readonly ObjectProblem[] {
   return addresses
-    .filter(({ ip }) => additional.has(ip))
+    .filter(({ ip }) => addedByOtherPrograms.has(ip))
     .map(({ ip }) => ({
       object: objectRefOf(resource),
       path: ['spec', 'addresses'],
@@ -194,22 +194,22 @@ export function addWarnings(
 function checkAssignedVips(
   resource: VirtualServiceResource,
   addresses: AcceptedAddresses['addresses'] | undefined,
-  rules: HostRules,
+  rules: HostPlanInputs,
   rejections: RejectionList,
 ): readonly AcceptedAddresses[] {
   if (addresses === undefined) return [];
   const vips = addresses.map(({ ip }) => ip);
-  const missingOnHost = findMissingOnHost(resource, vips, rules);
-  if (missingOnHost?.isAll === false) rejections.warn(missingOnHost.problem);
+  const missingOnHost = findVipsMissingOnHost(resource, vips, rules);
+  if (missingOnHost?.areAllMissing === false) rejections.warn(missingOnHost.problem);
   const rejection =
-    vips.map((ip) => rejectOnNode(resource, ip, rules)).find(Boolean) ??
-    (missingOnHost?.isAll ? missingOnHost.problem : undefined) ??
+    vips.map((ip) => rejectOnNodeAddress(resource, ip, rules)).find(Boolean) ??
+    (missingOnHost?.areAllMissing ? missingOnHost.problem : undefined) ??
     rejectSourceRanges(resource, vips) ??
     rejectManagedElsewhere(
       resource,
       vips.find((vip) => rules.pools.isManagedElsewhere(vip)),
     ) ??
-    rejectSorryServer(resource, vips, rules);
+    findSorryServerError(resource, vips, rules);
   if (rejection !== undefined) {
     rejections.reject(rejection);
     return [];

@@ -5,8 +5,8 @@ import type { DesiredRealServer, DesiredState, DesiredVirtualService } from '../
 export interface AdvisedWeights {
   readonly byAddress: ReadonlyMap<string, number>;
   /**
-   * The kernel weight for a configured weight of 1. It scales the entries that refuse a share of the clients
-   * (`refuse`), so that this share stays as configured.
+   * The kernel weight for a configured weight of 1. A RealServer with `refuse` stands for a share of clients that the
+   * director itself refuses. Its weight is multiplied by this scale, so that its share stays as configured.
    */
   readonly scale: number;
   /**

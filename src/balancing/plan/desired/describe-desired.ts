@@ -34,7 +34,7 @@ export interface RealServerSummary {
  * Whether a server of a RealServer fails its health check.
  * @param server the result of `formatRealServerKey`
  */
-export type IsDown = (realServer: ObjectKey, server: string) => boolean;
+export type IsServerDown = (realServer: ObjectKey, server: string) => boolean;
 
 /** `Idle` means in the kernel with a configured weight of 0. A last resort counts as `Serving`. */
 export type EndpointState = 'Serving' | 'Draining' | 'Idle';
@@ -47,20 +47,20 @@ export interface EndpointCounts {
 }
 
 /** Summarizes each object of the desired state. */
-export function describeDesired(desired: DesiredState, isDown: IsDown = () => false): DesiredSummary {
+export function describeDesired(desired: DesiredState, isDown: IsServerDown = () => false): DesiredSummary {
   const rejections = Map.groupBy(desired.rejections, ({ object }) => formatObjectRef(object));
   const rejectionsOf: RejectionsOf = (ref) =>
     (rejections.size === 0 ? undefined : rejections.get(formatObjectRef(ref))) ?? noRejections;
   const { plans, poolNames } = desired.acceptedServices;
   const virtualServices = new Map<string, VirtualServiceSummary>();
   const realServers = new Map<string, RealServerSummary>();
-  const byOwner = servicesByOwner(desired);
+  const byOwner = groupByVirtualService(desired);
   for (const [name, plan] of plans) {
     const services = byOwner.get(name) ?? [];
     const described = summarizeService(
       plan,
       poolNames.get(name) ?? [],
-      statesByOwner(services, isDown),
+      endpointsByRealServer(services, isDown),
       rejectionsOf,
     );
     virtualServices.set(name, described.virtualService);
@@ -85,7 +85,7 @@ export function describeDesired(desired: DesiredState, isDown: IsDown = () => fa
 }
 
 /** The IPVS services for the clients of each VirtualService, by `namespace/name`. */
-function servicesByOwner({
+function groupByVirtualService({
   services,
 }: DesiredState): ReadonlyMap<ObjectKey, readonly DesiredVirtualService[]> {
   const forClients = [...services.values()].filter(({ isForProbes }) => isForProbes !== true);
@@ -123,9 +123,9 @@ interface RealServerEndpoints {
 }
 
 /** The endpoints that each RealServer has in a VirtualService, by the name of the RealServer. */
-function statesByOwner(
+function endpointsByRealServer(
   services: readonly DesiredVirtualService[],
-  isDown: IsDown,
+  isDown: IsServerDown,
 ): ReadonlyMap<string, RealServerEndpoints> {
   const states = new Map<string, RealServerEndpoints>();
   for (const { realServers } of services) {
@@ -152,13 +152,13 @@ function statesByOwner(
 function summarizeService(
   plan: VirtualServicePlan,
   pools: readonly (string | undefined)[],
-  states: ReadonlyMap<string, RealServerEndpoints>,
+  realServerEndpoints: ReadonlyMap<string, RealServerEndpoints>,
   rejectionsOf: RejectionsOf,
 ): ServiceWithServers {
   const realServers = new Map<string, RealServerSummary>();
   const allEndpoints = new Map<IpAddress, EndpointState>();
   const allWeights = new Set<number>();
-  for (const [name, { owner, endpoints, weights }] of states) {
+  for (const [name, { owner, endpoints, weights }] of realServerEndpoints) {
     const changedWeights: Record<string, number> = {};
     for (const [ip, { weight, configuredWeight }] of weights) {
       if (weight > 0) allWeights.add(weight);
@@ -167,7 +167,7 @@ function summarizeService(
     realServers.set(name, {
       endpoints,
       rejections: rejectionsOf(owner),
-      counts: countOf(endpoints),
+      counts: countEndpoints(endpoints),
       changedWeights,
     });
     for (const [ip, state] of endpoints)
@@ -179,14 +179,14 @@ function summarizeService(
       vips: plan.vips.map((ip, index) => ({ ip, pool: pools[index] })),
       ports: plan.resource.spec.ports,
       rejections: rejectionsOf(plan.owner),
-      counts: countOf(allEndpoints),
+      counts: countEndpoints(allEndpoints),
       weights: allWeights,
     },
     realServers,
   };
 }
 
-function countOf(endpoints: ReadonlyMap<IpAddress, EndpointState>): EndpointCounts {
+function countEndpoints(endpoints: ReadonlyMap<IpAddress, EndpointState>): EndpointCounts {
   let serving = 0;
   let draining = 0;
   for (const state of endpoints.values()) {

@@ -22,6 +22,7 @@ const lastState = cacheSlot<DesiredState>();
  * the caller can let other work run between its steps.
  */
 export function* planServices(input: PlanInput, caches: Caches): PausableWork<DesiredState> {
+  // The newest version of each object is planned first. Where it is rejected, its last accepted version applies.
   const newest = yield* planVersions(input, caches);
   return caches.keep(lastState, yield* keepLastAccepted(newest, input, caches));
 }

@@ -6,7 +6,7 @@ import { listSharedServerWarnings, type NatEntry, type RealServerResource, type 
 import { ipFamily, objectKey } from '#base';
 import { formatAddressAndPort } from '#ipvs/pure';
 import { findCheckAndPorts } from '../checks/check-advice.ts';
-import { staticPorts } from '../real-servers/static-slices.ts';
+import { targetPortsWithoutPod } from '../real-servers/static-slices.ts';
 import type { DesiredState, Rejection, VirtualServicePlan } from '../types.ts';
 
 /** The pods of a Kubernetes Service that is defined in the files. */
@@ -21,7 +21,7 @@ export interface ServicePods {
  * their responses.
  * @param services by `namespace/name`
  */
-export function listSharedServers(
+export function warnOfSharedServers(
   desired: DesiredState,
   services: ReadonlyMap<string, ServicePods> = new Map(),
 ): readonly Omit<Rejection, 'severity'>[] {
@@ -70,7 +70,7 @@ function listPodEntries(
     return [];
   const targetOf = ({ name, port, targetPort }: VirtualPort): unknown =>
     service === undefined
-      ? (staticPorts(spec, resource.spec).find((serverPort) => serverPort.name === name)?.port ??
+      ? (targetPortsWithoutPod(spec, resource.spec).find((serverPort) => serverPort.name === name)?.port ??
         targetPort ??
         port)
       : service.targetPorts.get(name ?? '');
@@ -100,7 +100,7 @@ const protocolChecks = ['http', 'https', 'grpc', 'smtp', 'dns'] as const;
  * Warns of a check without `port` that covers several ports. Each port that does not speak the check's protocol then
  * gets no clients, and only the user knows whether all of them speak it.
  */
-export function listChecksOfSeveralPorts(desired: DesiredState): readonly Omit<Rejection, 'severity'>[] {
+export function warnOfMultiPortChecks(desired: DesiredState): readonly Omit<Rejection, 'severity'>[] {
   const servers = groupServers(desired);
   const warnedServices = new Set(
     desired.rejections.flatMap(({ object, reason }) =>
@@ -139,7 +139,7 @@ function groupServers({ accepted }: DesiredState): ReadonlyMap<string, readonly 
  * Warns of services with servers of another IP family than their VIP's, because the kernel allows either such servers
  * or sync daemons.
  */
-export function listMixedFamilies({ services }: DesiredState): readonly Omit<Rejection, 'severity'>[] {
+export function warnOfMixedFamilies({ services }: DesiredState): readonly Omit<Rejection, 'severity'>[] {
   const owners = [...services.values()].flatMap(({ key, owner, realServers }) => {
     const family = key.kind === 'address' ? ipFamily(key.vip) : key.family;
     const isMixed = [...realServers.values()].some((server) => ipFamily(server.key.rip) !== family);

@@ -2,7 +2,7 @@ import type { VirtualServiceResource } from '#api';
 import { diffLists, formatCidr, ipFamily, isEqualJson, parseCidr, type Cidr, type IpAddress } from '#base';
 import { ipSet } from '../addresses/ip-set.ts';
 import { embeddedIpv4 } from '../addresses/reserved-addresses.ts';
-import type { HostRules } from './host-rules.ts';
+import type { HostPlanInputs } from './host-rules.ts';
 
 /**
  * Finds the VirtualServices that a change of the host or the cluster affects. Pods, nodes and namespaces come and go
@@ -35,9 +35,9 @@ export function listMentions(
  * @param readIndex returns the VirtualServices by their mentions
  * @returns undefined if all are affected
  */
-export function findAffected(
-  before: HostRules,
-  after: HostRules,
+export function findAffectedServices(
+  before: HostPlanInputs,
+  after: HostPlanInputs,
   readIndex: () => ReadonlyMap<Mention, readonly string[]>,
 ): readonly string[] | undefined {
   if (before === after) return [];
@@ -47,25 +47,27 @@ export function findAffected(
     !isEqualJson(factsAffectingAll(before), factsAffectingAll(after))
   )
     return undefined;
-  const differing = <Item>(listOf: (rules: HostRules) => readonly Item[] | undefined): readonly Item[] => {
+  const differing = <Item>(
+    listOf: (rules: HostPlanInputs) => readonly Item[] | undefined,
+  ): readonly Item[] => {
     const { removed, added } = diffLists(listOf(before) ?? [], listOf(after) ?? []);
     return [...removed, ...added];
   };
   const mentions = new Set<Mention>([
     // Services on the addresses of nodes depend on the nodes and the pod network. They are few, so any change counts.
     ...after.pools.nodeAddresses,
-    ...differing(({ facts }) => facts.ownAddresses),
-    ...(isEqualJson(before.vrrpRole, after.vrrpRole) ? [] : after.facts.ownAddresses),
-    ...differing(({ facts }) => facts.nextHops),
-    ...differing(({ facts }) => facts.addressesOfOthers),
-    ...differing(({ facts }) => facts.cluster?.nodeAddresses),
+    ...differing(({ hostFacts }) => hostFacts.ownAddresses),
+    ...(isEqualJson(before.vrrpRole, after.vrrpRole) ? [] : after.hostFacts.ownAddresses),
+    ...differing(({ hostFacts }) => hostFacts.nextHops),
+    ...differing(({ hostFacts }) => hostFacts.addressesOfOthers),
+    ...differing(({ hostFacts }) => hostFacts.cluster?.nodeAddresses),
     // An admission is the text `pool namespace`, for a namespace that a pool's selector admits.
     ...differing(({ admissions }) => admissions).map((admission) => `namespace ${admission.split(' ')[1]}`),
   ]);
   for (const [name, { addresses }] of Object.entries({ ...before.nodes, ...after.nodes }))
     if (!isEqualJson(before.nodes?.[name], after.nodes?.[name]) || addresses.some((ip) => mentions.has(ip)))
       mentions.add(`node ${name}`);
-  const networks = differing(({ facts }) => facts.cluster?.podCidrs.map(formatCidr)).map(parseCidr);
+  const networks = differing(({ hostFacts }) => hostFacts.cluster?.podCidrs.map(formatCidr)).map(parseCidr);
   if (mentions.size + networks.length === 0) return [];
   const index = readIndex();
   return [...mentions, ...listWithin(networks, index)].flatMap((mention) => index.get(mention) ?? []);
@@ -75,14 +77,20 @@ export function findAffected(
  * Returns the facts whose change affects all services. The others are masked with 0: those whose services are found by
  * their mentions, and those that no service uses. A new fact therefore affects all services until it is listed here.
  */
-function factsAffectingAll({ facts, nodePaths, policy }: HostRules): object {
+function factsAffectingAll({ hostFacts, nodePaths, policy }: HostPlanInputs): object {
   const foundByMention = {
-    ownAddresses: facts.ownAddresses.length > 0,
+    ownAddresses: hostFacts.ownAddresses.length > 0,
     nextHops: 0,
     addressesOfOthers: 0,
     vrrpRole: 0,
   };
-  const cluster = facts.cluster && { ...facts.cluster, nodeAddresses: 0, nodes: 0, podCidrs: 0, peers: 0 };
+  const cluster = hostFacts.cluster && {
+    ...hostFacts.cluster,
+    nodeAddresses: 0,
+    nodes: 0,
+    podCidrs: 0,
+    peers: 0,
+  };
   const unusedByServices = {
     denyingChains: 0,
     hasOtherFirewall: 0,
@@ -94,7 +102,7 @@ function factsAffectingAll({ facts, nodePaths, policy }: HostRules): object {
     synchronizesConnections: 0,
   };
   return {
-    ...facts,
+    ...hostFacts,
     ...foundByMention,
     ...unusedByServices,
     cluster,

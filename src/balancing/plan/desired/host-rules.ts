@@ -1,16 +1,17 @@
 import { cacheSlot, type Caches, type IpAddress } from '#base';
 import { createAddressPolicy } from '../addresses/address-policy.ts';
-import { compilePools, selectorAdmissions, type Pools } from '../addresses/pools.ts';
+import { compilePools, listSelectorAdmissions, type Pools } from '../addresses/pools.ts';
 import { computeNodePaths, isOnLink } from '../host/node-paths.ts';
 import { hasCluster } from '../needs-cluster.ts';
-import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { RealServerContext } from '../real-servers/server-maker.ts';
 import type { DirectorFacts, PlanInput } from '../types.ts';
 
 /** What planning derives from the host's facts and the pools alone, without any VirtualService. */
-export interface HostRules extends Omit<RealServerRules, 'vips' | 'nodePorts' | 'caches'>, HostPools {
-  readonly facts: DirectorFacts;
+export interface HostPlanInputs
+  extends Omit<RealServerContext, 'vips' | 'nodeServiceKeys' | 'caches'>, HostPools {
+  readonly hostFacts: DirectorFacts;
   /**
-   * The text `pool namespace` for each namespace that the `namespaceSelector` of a pool admits (`selectorAdmissions`).
+   * The text `pool namespace` for each namespace that the `namespaceSelector` of a pool admits (`listSelectorAdmissions`).
    */
   readonly admissions: readonly string[];
 }
@@ -22,14 +23,17 @@ interface HostPools {
    * How the pools bind and announce an address, whichever namespace uses it. It also covers the VIPs that have left all
    * pools but are still served.
    */
-  readonly placement: Pick<Pools, 'isManagedElsewhere' | 'isRouted' | 'isAnnouncedByL2' | 'isOpen'>;
+  readonly placement: Pick<
+    Pools,
+    'isManagedElsewhere' | 'isRouted' | 'isAnnouncedByL2' | 'leavesPortsToHost'
+  >;
 }
 
 type PoolInputs = Pick<PlanInput, 'addressPools' | 'namespaceLabels'>;
 
 const lastPoolInputs = cacheSlot<PoolInputs & Pick<DirectorFacts, 'additionalAddresses'>>();
 
-export function hostRulesOf(input: PlanInput, caches: Caches): HostRules {
+export function hostPlanInputsOf(input: PlanInput, caches: Caches): HostPlanInputs {
   const { facts, addressPools, announcingPools = addressPools, namespaceLabels } = input;
   const hostPoolInputs = caches.keep(lastPoolInputs, {
     addressPools: announcingPools,
@@ -50,20 +54,20 @@ function compileHostPools({
 }
 
 function computeHostRules(
-  facts: DirectorFacts,
+  hostFacts: DirectorFacts,
   { addressPools, namespaceLabels, additionalAddresses, placement }: PoolInputs & HostPools,
   caches: Caches,
-): HostRules {
+): HostPlanInputs {
   const pools: Pools = {
     ...compilePools(addressPools, namespaceLabels),
     isManagedElsewhere: (ip) => placement.isManagedElsewhere(ip),
     isRouted: (ip) => placement.isRouted(ip),
     isAnnouncedByL2: (ip) => placement.isAnnouncedByL2(ip),
   };
-  const policy = createAddressPolicy(facts, (ip) => pools.isManagedElsewhere(ip));
+  const policy = createAddressPolicy(hostFacts, (ip) => pools.isManagedElsewhere(ip));
   return {
-    facts,
-    admissions: selectorAdmissions(addressPools, namespaceLabels, caches),
+    hostFacts,
+    admissions: listSelectorAdmissions(addressPools, namespaceLabels, caches),
     pools,
     placement,
     additionalAddresses,
@@ -73,17 +77,17 @@ function computeHostRules(
       // VirtualService.
       isFree: (ip) => !additionalAddresses.has(ip) && !pools.isFloating(ip) && policy.isFree(ip),
     },
-    hasCluster: hasCluster(facts),
-    scripts: facts.scripts,
-    ownAddresses: new Set<string>(facts.ownAddresses),
-    otherDirectors: facts.otherDirectors && new Set<string>(facts.otherDirectors),
-    failover: facts.failover,
-    vrrpRole: facts.vrrpRole,
-    nodeName: facts.nodeName,
-    nodes: facts.cluster?.nodes,
-    podCidrs: facts.cluster?.podCidrs ?? [],
-    nodeAddresses: new Set<string>(facts.cluster?.nodeAddresses),
-    nodePaths: computeNodePaths(facts),
-    isOnLink: (ip) => isOnLink(ip, facts),
+    hasCluster: hasCluster(hostFacts),
+    scripts: hostFacts.scripts,
+    ownAddresses: new Set<string>(hostFacts.ownAddresses),
+    otherDirectors: hostFacts.otherDirectors && new Set<string>(hostFacts.otherDirectors),
+    failover: hostFacts.failover,
+    vrrpRole: hostFacts.vrrpRole,
+    nodeName: hostFacts.nodeName,
+    nodes: hostFacts.cluster?.nodes,
+    podCidrs: hostFacts.cluster?.podCidrs ?? [],
+    nodeAddresses: new Set<string>(hostFacts.cluster?.nodeAddresses),
+    nodePaths: computeNodePaths(hostFacts),
+    isOnLink: (ip) => isOnLink(ip, hostFacts),
   };
 }

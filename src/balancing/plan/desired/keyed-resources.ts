@@ -20,14 +20,14 @@ export function keyResources(resources: Resources, caches: Caches): KeyedResourc
     realServers: caches.keyed(keyOfServer, realServers),
     realServerSlices: realServerSlices && caches.keyed(keyOfSlice, realServerSlices),
     pendingVirtualServices: caches.keyed(keyOfPending, pendingVirtualServices),
-    serverOrder: numberServers(realServers, caches),
+    serverOrder: serverPositionsOf(realServers, caches),
     addressRecords: addressRecords === undefined ? emptyMap : new Map(Object.entries(addressRecords)),
   };
 }
 
 /**
- * These functions have the same code on purpose: `Caches` keeps one result for each function, so each use needs its
- * own.
+ * Each of these four functions has the same code on purpose. `Caches` keeps one result for each function, so each use
+ * needs its own.
  */
 const keyOfService = ({ metadata }: VirtualServiceResource): string => objectKey(metadata);
 const keyOfPending = ({ metadata }: VirtualServiceResource): string => objectKey(metadata);
@@ -40,7 +40,7 @@ type Servers = readonly RealServerResource[];
  * Returns the position of each RealServer in the list. The result keeps its identity while no object comes, goes or
  * moves.
  */
-function numberServers(list: Servers, caches: Caches): ReadonlyMap<string, number> {
+function serverPositionsOf(list: Servers, caches: Caches): ReadonlyMap<string, number> {
   const slot = caches.slot(lastServerOrder);
   const order =
     slot.last !== undefined && haveSameKeys(slot.last.list, list)

@@ -20,14 +20,14 @@ import { hasCluster } from '../needs-cluster.ts';
 import type { DesiredState, PlanInput, Rejection } from '../types.ts';
 import { planVersions } from './plan-versions.ts';
 
-const lastRounds = cacheSlot<readonly Caches[]>();
-const lastRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
+const roundCachesSlot = cacheSlot<readonly Caches[]>();
+const rejectionsSlot = cacheSlot<readonly Rejection[]>(isEqualJson);
 
 /**
  * Replaces a rejected object with its last accepted version, so that a typo does not stop a working service. That
- * version is validated again against the current pools and facts, so a revoked permission stays revoked. A deleted
- * object does not fall back, because its deletion is intended. The generator yields wherever the caller may let other
- * work run.
+ * version is validated again against the current pools and the state of the host and cluster (`facts`), so a revoked
+ * permission stays revoked. A deleted object does not fall back, because its deletion is intended. The generator yields
+ * wherever the caller may let other work run.
  * @param newest the plan for the objects as they are
  */
 export function* keepLastAccepted(
@@ -38,25 +38,25 @@ export function* keepLastAccepted(
   let result = newest;
   // Each round of falling back has its own caches. With shared ones, an object that stays rejected would alternate
   // between its versions, and be planned again in every reconcile.
-  const slot = caches.slot(lastRounds);
-  const [lastRoundCaches, rounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
+  const slot = caches.slot(roundCachesSlot);
+  const [lastRoundCaches, cachesOfRounds]: [readonly Caches[], Caches[]] = [slot.last ?? [], []];
   slot.last = undefined;
   const errorsOfReplaced = new Map<string, readonly Rejection[]>();
   let current = input;
   // A VirtualService that falls back can restore its RealServers (second round), or reclaim a port from an object that
   // took it meanwhile (third round). Each object falls back only once, so the loop terminates.
-  while (rounds.length < maxRounds) {
+  while (cachesOfRounds.length < maxRounds) {
     const olderInput = fallBack(current, result.rejections, errorsOfReplaced, caches);
     if (olderInput === undefined) break;
-    const roundCaches = lastRoundCaches[rounds.length] ?? new Caches(rounds.at(-1) ?? caches);
-    rounds.push(roundCaches);
+    const roundCaches = lastRoundCaches[cachesOfRounds.length] ?? new Caches(cachesOfRounds.at(-1) ?? caches);
+    cachesOfRounds.push(roundCaches);
     result = yield* planVersions((current = olderInput), roundCaches);
   }
-  slot.last = rounds;
+  slot.last = cachesOfRounds;
   if (errorsOfReplaced.size === 0) return result;
   return {
     ...result,
-    rejections: caches.keep(lastRejections, mergeRejections(result.rejections, errorsOfReplaced)),
+    rejections: caches.keep(rejectionsSlot, mergeRejections(result.rejections, errorsOfReplaced)),
   };
 }
 
@@ -84,9 +84,9 @@ function fallBack(
   const { lastAccepted, facts } = input;
   if (lastAccepted === undefined) return undefined;
   const count = errorsOfReplaced.size;
-  const restore = <Kind extends VirtualServiceResource | RealServerResource>(
+  const restoreOlderVersions = <Kind extends VirtualServiceResource | RealServerResource>(
     kind: Kind['kind'],
-    [present, last]: readonly [ReadonlyMap<string, Kind>, ReadonlyMap<string, Kind>],
+    [present, accepted]: readonly [ReadonlyMap<string, Kind>, ReadonlyMap<string, Kind>],
     adapt = (_newest: Kind, older: Kind) => older,
   ): ReadonlyMap<string, Kind> => {
     const edits = new Map<string, Kind>();
@@ -94,7 +94,7 @@ function fallBack(
       (rejection) => rejection.object.kind === kind && rejectsVersion(rejection),
     );
     for (const [name, objectErrors] of Map.groupBy(errors, ({ object }) => objectKey(object))) {
-      const [newest, older] = [present.get(name), last.get(name)];
+      const [newest, older] = [present.get(name), accepted.get(name)];
       if (newest === undefined || older === undefined || older === newest) continue;
       const ref = formatObjectRef(objectRefOf(newest));
       if (errorsOfReplaced.has(ref)) continue;
@@ -104,10 +104,10 @@ function fallBack(
     return withEdits(present, edits);
   };
   const services = [input.virtualServices, lastAccepted.virtualServices] as const;
-  const virtualServices = restore('VirtualService', services, (newest, older) =>
-    hasCluster(facts) ? caches.memo(withRangesOf, newest, older) : older,
+  const virtualServices = restoreOlderVersions('VirtualService', services, (newest, older) =>
+    hasCluster(facts) ? caches.memo(withNewestSourceRanges, newest, older) : older,
   );
-  const realServers = restore('RealServer', [input.realServers, lastAccepted.realServers]);
+  const realServers = restoreOlderVersions('RealServer', [input.realServers, lastAccepted.realServers]);
   return errorsOfReplaced.size === count ? undefined : { ...input, virtualServices, realServers };
 }
 
@@ -119,7 +119,7 @@ const noClient = { IPv4: parseCidr('0.0.0.0/32'), IPv6: parseCidr('::/128') };
  * open. A family without a range admits no client. If the newest version has no ranges at all, the old ones stay,
  * because their removal may be part of the mistake.
  */
-function withRangesOf(
+function withNewestSourceRanges(
   { spec }: VirtualServiceResource,
   older: VirtualServiceResource,
 ): VirtualServiceResource {
@@ -138,11 +138,11 @@ function withRangesOf(
 
 /** Adds the errors of the new versions, with a note where the old version still serves. */
 function mergeRejections(
-  final: readonly Rejection[],
+  finalRejections: readonly Rejection[],
   errorsOfReplaced: ReadonlyMap<string, readonly Rejection[]>,
 ): readonly Rejection[] {
   const rejectedNow = new Set(
-    final
+    finalRejections
       .filter(({ severity, endpoint }) => severity === 'error' && endpoint === undefined)
       .map(({ object }) => formatObjectRef(object)),
   );
@@ -154,7 +154,7 @@ function mergeRejections(
     ),
   );
   return [
-    ...final.filter(({ object }) => !errorsOfReplaced.has(formatObjectRef(object))),
+    ...finalRejections.filter(({ object }) => !errorsOfReplaced.has(formatObjectRef(object))),
     ...newVersionErrors,
   ];
 }

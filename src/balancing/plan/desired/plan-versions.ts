@@ -35,8 +35,8 @@ import type {
   VirtualServicePlan,
 } from '../types.ts';
 import { acceptServices } from './acceptance.ts';
-import { findAffected, listMentions } from './host-changes.ts';
-import { hostRulesOf, type HostRules } from './host-rules.ts';
+import { findAffectedServices, listMentions } from './host-changes.ts';
+import { hostPlanInputsOf, type HostPlanInputs } from './host-rules.ts';
 import { listLazily } from './keyed-resources.ts';
 import { serveVirtualService, type ServedVirtualService } from './serve-service.ts';
 
@@ -52,35 +52,36 @@ const lastRejections = cacheSlot<readonly Rejection[]>(isEqualJson);
  */
 export function* planVersions(input: PlanInput, caches: Caches): PausableWork<DesiredState> {
   const { facts, addressPools, resync = [] } = input;
-  const rules = hostRulesOf(input, caches);
-  const accepted = yield* acceptServices(input, rules, caches);
+  const hostInputs = hostPlanInputsOf(input, caches);
+  const accepted = yield* acceptServices(input, hostInputs, caches);
   // `floating` are the addresses that directors hold without a VirtualService.
   const { plans, vips, floating, bindings } = accepted;
-  const { groups: unlimitedGroups, unmatched: orphanRejections } = groupRealServers(plans, input, caches);
+  const { groups: unlimitedGroups, orphanRejections } = groupRealServers(plans, input, caches);
   const entryLimitRejections = new RejectionList();
   const hasSlices = input.realServerSlices !== undefined;
   const groups = limitServerEntries(
     unlimitedGroups,
-    // `entriesBefore` is the number of real server entries that our services had in the kernel at startup.
-    { hasSlices, entriesBefore: facts.entriesBefore ?? 0 },
+    // `entryCountAtStartup` is the number of real server entries that our services had in the kernel at startup.
+    { hasSlices, entryCountAtStartup: facts.entryCountAtStartup ?? 0 },
     entryLimitRejections,
     caches,
   );
-  const nodePorts = caches.tally(nodePortsOf, plans);
-  const servedServices = yield* serveChanged(
-    { groups, rules, hasSlices, vips, floating, nodePorts, resync },
+  const nodeServiceKeys = caches.tally(nodeServiceKeysOf, plans);
+  const servedServices = yield* planChangedServices(
+    { groups, hostInputs, hasSlices, vips, floating, nodeServiceKeys, resync },
     caches,
   );
 
   // Node paths are the macvlan interfaces through which directors reach their own pods, for `deliverTo: Node`.
-  const nodePaths = caches.sum(deliversToNodes, plans) > 0 ? rules.nodePaths : undefined;
+  const nodePaths = caches.sum(deliversToNodes, plans) > 0 ? hostInputs.nodePaths : undefined;
   // The needs are the forwarding features that any service uses, such as SNAT.
   const needs = caches.tally(needsOf, servedServices);
   const rulesInput = {
     needs,
     parts: caches.map(rulesOf, servedServices),
     facts,
-    pools: rules.placement,
+    // `placement` says how the pools bind and announce each address.
+    pools: hostInputs.placement,
     hasNodePaths: nodePaths !== undefined,
   };
   const ruleSources = collectRuleSources(accepted, rulesInput, caches);
@@ -111,10 +112,10 @@ export function* planVersions(input: PlanInput, caches: Caches): PausableWork<De
 }
 
 interface ServeInput extends Pick<AcceptedServices, 'vips' | 'floating'>, Pick<RealServerGroups, 'groups'> {
-  readonly rules: HostRules;
+  readonly hostInputs: HostPlanInputs;
   readonly hasSlices: boolean;
   /** The keys of the kernel services on the addresses of nodes. */
-  readonly nodePorts: ReadonlyMap<string, string>;
+  readonly nodeServiceKeys: ReadonlyMap<string, string>;
   /** The VirtualServices to plan again although nothing has changed. */
   readonly resync: readonly string[];
 }
@@ -124,17 +125,25 @@ type ServedByName = ReadonlyMap<string, ServedVirtualService>;
 const lastServed = cacheSlot<{ input: ServeInput; served: ServedByName }>();
 
 /** Adds the real servers to each VirtualService that has changed, and keeps the last result for the others. */
-function* serveChanged(input: ServeInput, caches: Caches): PausableWork<ServedByName> {
-  const { groups, hasSlices, vips, floating, nodePorts } = input;
+function* planChangedServices(input: ServeInput, caches: Caches): PausableWork<ServedByName> {
+  const { groups, hasSlices, vips, floating, nodeServiceKeys } = input;
   const slot = caches.slot(lastServed);
   const { input: before, served = emptyMap } = slot.last ?? {};
-  const has = (ip: IpAddress): boolean => vips.has(ip) || floating.has(ip);
-  const { uplinks } = input.rules.facts;
-  const rules = { ...input.rules, vips: { has }, nodePorts, caches, hasSlices, uplinks };
+  const isVip = (ip: IpAddress): boolean => vips.has(ip) || floating.has(ip);
+  const { uplinks } = input.hostInputs.hostFacts;
+  const serverContext = {
+    ...input.hostInputs,
+    vips: { has: isVip },
+    nodeServiceKeys,
+    caches,
+    hasSlices,
+    uplinks,
+  };
   const edits = new Map<string, ServedVirtualService | undefined>();
   for (const name of before === undefined ? groups.keys() : listChanged(before, input, caches)) {
     const group = groups.get(name);
-    edits.set(name, group && keepEqualParts(served.get(name), serveVirtualService(group, rules)));
+    edits.set(name, group && keepEqualParts(served.get(name), serveVirtualService(group, serverContext)));
+    // Tests read this count, to check that the cost of a change does not grow with the number of services.
     caches.visits.count++;
     yield;
   }
@@ -143,15 +152,18 @@ function* serveChanged(input: ServeInput, caches: Caches): PausableWork<ServedBy
 
 /** Returns the names of the VirtualServices that must be planned again. */
 function listChanged(before: ServeInput, after: ServeInput, caches: Caches): ReadonlySet<string> {
-  const readIndex = () => caches.index(mentionsOf, after.groups);
+  const readIndex = () => caches.index(dependenciesOf, after.groups);
   // The index finds the VirtualServices that depend on an address, node or namespace. It is needed only when a VIP or
   // node changes. In a cluster that happens all day, so it is kept up to date. A standalone host may never need it.
-  if (after.rules.hasCluster) readIndex();
+  if (after.hostInputs.hasCluster) readIndex();
   const affected =
-    before.hasSlices === after.hasSlices ? findAffected(before.rules, after.rules, readIndex) : undefined;
+    before.hasSlices === after.hasSlices
+      ? findAffectedServices(before.hostInputs, after.hostInputs, readIndex)
+      : undefined;
   // No server may have the address of a VIP, so a VIP that comes or goes affects the services with a server there.
   const vips = [...listEdits(before.vips, after.vips), ...listEdits(before.floating, after.floating)];
-  const nodeAddresses = before.nodePorts === after.nodePorts ? [] : after.rules.pools.nodeAddresses;
+  const nodeAddresses =
+    before.nodeServiceKeys === after.nodeServiceKeys ? [] : after.hostInputs.pools.nodeAddresses;
   return new Set([
     ...listEdits(before.groups, after.groups).map(({ key }) => key),
     ...[...vips.map(({ key }) => key), ...nodeAddresses].flatMap((ip) => readIndex().get(ip) ?? []),
@@ -161,7 +173,7 @@ function listChanged(before: ServeInput, after: ServeInput, caches: Caches): Rea
 }
 
 /** Lists the addresses, nodes and namespace that a VirtualService with its servers depends on. */
-function mentionsOf({ plan, realServers, slices }: ServiceGroup): readonly string[] {
+function dependenciesOf({ plan, realServers, slices }: ServiceGroup): readonly string[] {
   const endpoints = slices.flatMap(({ spec }) => spec.endpoints);
   const listed = realServers.flatMap(({ spec }) => spec.addresses ?? []);
   const nodes = deliversToNodes(plan) ? endpoints.flatMap(({ nodeName }) => nodeName ?? []) : [];
@@ -198,7 +210,7 @@ function keepEqualParts(
 }
 
 const deliversToNodes = ({ resource }: VirtualServicePlan) => isDeliveredToNodes(resource.spec);
-const nodePortsOf = ({ services }: VirtualServicePlan) =>
+const nodeServiceKeysOf = ({ services }: VirtualServicePlan) =>
   services.flatMap(({ key, service }) => (service.isOnNode ? key : []));
 const resourceOf = ({ resource }: VirtualServicePlan) => resource;
 const servicesOf = ({ services }: ServedVirtualService) => services;

@@ -8,7 +8,7 @@ import {
   type VirtualServiceResource,
 } from '#api';
 import { findNodeOf } from '../addresses/node-addresses.ts';
-import { warnOfCheck } from '../checks/server-check.ts';
+import { warnOfUnpassableCheck } from '../checks/server-check.ts';
 import {
   computePacketRulesPart,
   isFromKubernetesService,
@@ -21,15 +21,15 @@ import { isGatewayServer } from '../real-servers/generated-server.ts';
 import { isDeliveredToNodes } from '../real-servers/node-delivery.ts';
 import { activateLastResorts } from '../real-servers/last-resort.ts';
 import type { ServiceGroup } from '../real-servers/group-real-servers.ts';
-import { breakLoops } from '../host/forwarding-loops.ts';
+import { breakForwardingLoops } from '../host/forwarding-loops.ts';
 import { warnOfSameSubnet } from '../host/own-network.ts';
 import { warnOfReturnPath } from '../host/return-path.ts';
-import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { RealServerContext } from '../real-servers/server-maker.ts';
 import { RejectionList } from '../rejections.ts';
 import { findLocalNode } from '../real-servers/servers-on-node.ts';
-import { shareWeights } from '../real-servers/share-weights.ts';
+import { setInterdependentWeights } from '../real-servers/share-weights.ts';
 import { addSorryServers } from '../real-servers/sorry-server.ts';
-import { staticSlices, staticPorts } from '../real-servers/static-slices.ts';
+import { buildSlicesFromAddresses, targetPortsWithoutPod } from '../real-servers/static-slices.ts';
 import { computeForwardingNeeds, type ForwardingNeeds } from '../host/sysctl-needs.ts';
 import { hasTargetPort, ignoresTargetPorts, warnOfIgnoredFields } from '../services/ignored-fields.ts';
 import { planSeparateServices } from '../services/service-plan.ts';
@@ -49,7 +49,7 @@ export interface ServedVirtualService {
   readonly needs: ForwardingNeeds;
 }
 
-export interface ServeRules extends RealServerRules {
+export interface ServeContext extends RealServerContext {
   /** Whether a controller has resolved the endpoints. */
   readonly hasSlices: boolean;
   readonly uplinks: readonly Uplink[];
@@ -59,19 +59,21 @@ export interface ServeRules extends RealServerRules {
  * Computes the kernel services of one VirtualService with their real servers, iptables rules and warnings. Real servers
  * of different VirtualServices do not affect each other, so each VirtualService is computed alone.
  */
-export function serveVirtualService(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
+export function serveVirtualService(input: ServiceGroup, rules: ServeContext): ServedVirtualService {
   const { plan: template, realServers } = input;
   const { hasSlices, uplinks } = rules;
-  // Without a controller, slices are built from the addresses that the RealServers list. If `limitServerEntries` has
-  // removed servers beyond the size limit, it has built them already.
+  // Without a controller, slices are built here from the addresses that the RealServers list. The exception is a
+  // service that exceeds the limit on servers: `limitServerEntries` has already built its slices, with fewer servers.
   const slices =
-    hasSlices || input.slices.length > 0 ? input.slices : staticSlices(realServers, template.resource.spec);
-  const damper = allowsDamper(input) && { hasDamper: true as const };
+    hasSlices || input.slices.length > 0
+      ? input.slices
+      : buildSlicesFromAddresses(realServers, template.resource.spec);
+  const damperField = allowsDamper(input) && { hasDamper: true as const };
   const plan = {
     ...template,
     services: template.services.map((part) => ({
       ...part,
-      service: { ...part.service, ...damper, realServers: new Map(part.service.realServers) },
+      service: { ...part.service, ...damperField, realServers: new Map(part.service.realServers) },
     })),
   };
   const rejections = new RejectionList();
@@ -79,7 +81,11 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
   if (needsSeparatePorts(plan, servedRealServers.length > 0 ? servedRealServers : realServers))
     return serveSeparately(input, rules);
   for (const resource of servedRealServers) {
-    const finding = warnOfCheck(objectRefOf(resource), ['spec', 'healthCheck'], resource.spec.healthCheck);
+    const finding = warnOfUnpassableCheck(
+      objectRefOf(resource),
+      ['spec', 'healthCheck'],
+      resource.spec.healthCheck,
+    );
     if (finding !== undefined) rejections.warn(finding);
   }
   const usesOnlyLocalPods = findLocalNode(plan, rules) !== undefined && servedRealServers.some(hasPods);
@@ -91,10 +97,11 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     (isFromKubernetesService(plan) || servedRealServers.some(isGatewayServer));
   const hasSourceNat = usesSourceNat(plan.resource, servedRealServers, mayBeMovingToNode);
   const warnings = new RejectionList();
-  breakLoops(plan, rules, warnings);
+  breakForwardingLoops(plan, rules, warnings);
   // A last resort, such as a terminating pod, gets clients only while no other server does.
   for (const { service } of plan.services) activateLastResorts(service.realServers);
-  for (const { service } of plan.services) shareWeights(service.config.scheduler, service.realServers);
+  for (const { service } of plan.services)
+    setInterdependentWeights(service.config.scheduler, service.realServers);
   // Without a controller, the pods of a RealServer are not known.
   const knowsServers = hasSlices || !realServers.some(hasPods);
   // For a Gateway, the status of its listeners already reports that they have no route or no backend.
@@ -107,7 +114,8 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
     ...adviseOnChecks(plan.resource, servedRealServers),
   ])
     warnings.warn(warning);
-  // In a cluster, the controller warns of annotations itself, because a plan is repeated only when a spec changes.
+  // In a cluster, the controller warns of annotations itself, because a service is planned again only when a spec
+  // changes, and annotations are not in the spec.
   for (const resource of hasSlices ? [] : [plan.resource, ...servedRealServers])
     for (const warning of listAnnotationWarnings(resource.kind, resource.metadata))
       warnings.warn({ object: objectRefOf(resource), path: ['metadata', 'annotations'], ...warning });
@@ -147,8 +155,9 @@ export function serveVirtualService(input: ServiceGroup, rules: ServeRules): Ser
 }
 
 /**
- * Whether the damper may lower the weight of a server on which connections pile up. It must not change shares that are
- * promised: to groups, to refused clients, and to a Gateway's backends.
+ * Whether the damper may lower the weight of a server on which connections pile up. It must not change a share of
+ * clients that the user has fixed: that of a RealServer with `weightOf: Group` or `refuse`, or that of a Gateway's
+ * backend.
  */
 function allowsDamper({ plan, realServers }: ServiceGroup): boolean {
   const { spec } = plan.resource;
@@ -165,13 +174,13 @@ function needsSeparatePorts(
   const servers = services.flatMap(({ service }) => [...service.realServers.values()]);
   if (servers.length > 0) return servers.some(hasTargetPort);
   // The pods are not known yet.
-  const isMapped = ({ port }: { readonly port: number }): boolean =>
+  const isOtherThanVirtualPort = ({ port }: { readonly port: number }): boolean =>
     resource.spec.ports.every((virtual) => virtual.port !== port && virtual.endPort === undefined);
-  return served.some(({ spec }) => staticPorts(spec, resource.spec).some(isMapped));
+  return served.some(({ spec }) => targetPortsWithoutPod(spec, resource.spec).some(isOtherThanVirtualPort));
 }
 
 /** Serves a VirtualService as with `portGrouping: Separate`, and warns if that differs from what it asks for. */
-function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualService {
+function serveSeparately(input: ServiceGroup, rules: ServeContext): ServedVirtualService {
   const { resource, vips, owner, services } = input.plan;
   const plan = planSeparateServices(
     { ...resource, spec: { ...resource.spec, portGrouping: 'Separate' } },
@@ -191,10 +200,13 @@ function serveSeparately(input: ServiceGroup, rules: ServeRules): ServedVirtualS
   return { ...served, rejections: [...served.rejections, warning] };
 }
 
-/** Warns of addresses and ports that break a rule, and are served only because an earlier release has served them. */
+/**
+ * Warns of addresses and ports that validation now rejects. This director still serves them, because it already did so
+ * under an earlier release.
+ */
 function warnOfLegacyExemptions(
   plan: VirtualServicePlan,
-  { policy }: RealServerRules,
+  { policy }: RealServerContext,
   rejections: RejectionList,
 ): void {
   const hasServer = (rip: IpAddress): boolean =>

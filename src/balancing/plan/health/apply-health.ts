@@ -1,7 +1,7 @@
 import { Caches, cacheSlot, emptyMap, isEqualJson, listEdits, objectKey, withEdits } from '#base';
 import { detectIsolation, type CheckState, type ServiceProbeCounts } from '#health/pure';
-import { needsHealth } from '../checks/health-policy.ts';
-import type { HealthMemory, HealthView, ServiceHealth } from './health-types.ts';
+import { isAffectedByHealth } from '../checks/health-policy.ts';
+import type { HealthMemory, HealthObservations, ServiceHealth } from './health-types.ts';
 import { evaluateService } from './evaluate-service.ts';
 import type { DesiredState, DesiredVirtualService } from '../types.ts';
 import { isUnresponsive } from './isolation-grace.ts';
@@ -16,7 +16,7 @@ export interface HealthInput {
   /** The desired state as the objects describe it. */
   readonly desired: DesiredState;
   /** The results of the health checks, and the weights in the kernel. */
-  readonly view: HealthView;
+  readonly observations: HealthObservations;
   /** The health of the services after the last call. */
   readonly memory: HealthMemory;
   /** The services with a check state that has changed since the last call with these caches. @default all */
@@ -40,21 +40,21 @@ const lastEffective = cacheSlot<DesiredState>();
  * slow start raises weights after a recovery. Unchanged parts keep their identity from the last result.
  */
 export function applyHealth(input: HealthInput, caches = new Caches()): AppliedHealth {
-  const { desired, view, memory, changed, nowMs } = input;
+  const { desired, observations, memory, changed, nowMs } = input;
   const detected = detectIsolation({
     ...countFailing(input, caches),
-    isUplinkDown: view.isUplinkDown,
+    isUplinkDown: observations.isUplinkDown,
     wasIsolated: memory.isolation !== undefined,
   });
   // A new process has no probe results before its second reconcile, so it relies on whether the previous one was
   // isolated.
-  const isolation = detected ?? (view.wasIsolated === true ? 'MostServersFail' : undefined);
+  const isolation = detected ?? (observations.wasIsolated === true ? 'MostServersFail' : undefined);
   const isIsolated = isolation !== undefined;
   const hasIsolationChanged = isolation !== memory.isolation;
   const isolatedUntilMs = isIsolated ? undefined : hasIsolationChanged ? nowMs : memory.isolatedUntilMs;
-  const wakeTimes = caches.map(wakeOf, memory.services);
+  const wakeTimes = caches.map(wakeTimeOf, memory.services);
   const keys = new Set([
-    ...caches.join(ifEdited, [desired.services, memory.services]).keys(),
+    ...caches.join(selectIfEdited, [desired.services, memory.services]).keys(),
     ...((hasIsolationChanged ? undefined : changed) ?? memory.services.keys()),
     ...[...wakeTimes].flatMap(([key, atMs]) => (nowMs >= atMs ? key : [])),
   ]);
@@ -66,22 +66,26 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
   // `portGrouping` replaces a service whose nodes already had clients, its successor needs no such start delay.
   const regroupedKeys = new Set(
     removedServices.flatMap((health) =>
-      health && hasStartedNodes(health) ? keyAcrossRegrouping(health.base, true) : [],
+      health && hasStartedNodes(health) ? keyAcrossRegrouping(health.declared, true) : [],
     ),
   );
-  const shared = { view, isolation, isolatedUntilMs, nowMs };
+  const shared = { observations, isolation, isolatedUntilMs, nowMs };
   for (const key of keys) {
     const [service, before] = [desired.services.get(key), memory.services.get(key)];
-    if (service === undefined || !needsHealth(service)) edits.set(key, undefined);
-    else if (before === undefined || hasIsolationChanged || !isUnchanged(before, { service, view, nowMs })) {
+    if (service === undefined || !isAffectedByHealth(service)) edits.set(key, undefined);
+    else if (
+      before === undefined ||
+      hasIsolationChanged ||
+      !isUnchanged(before, { service, view: observations, nowMs })
+    ) {
       const isRegrouped = regroupedKeys.has(keyAcrossRegrouping(service, false));
       edits.set(key, evaluateService({ ...shared, key, service, before, isRegrouped }));
     }
   }
   caches.visits.count += keys.size;
   const services = withEdits(memory.services, edits);
-  const effective = caches.join(effectiveOf, [desired.services, services]);
-  const wakeAtMs = [...caches.map(wakeOf, services).values()].reduce((a, b) => Math.min(a, b), Infinity);
+  const effective = caches.join(effectiveServiceOf, [desired.services, services]);
+  const wakeAtMs = [...caches.map(wakeTimeOf, services).values()].reduce((a, b) => Math.min(a, b), Infinity);
   return {
     desired: services.size === 0 ? desired : caches.keep(lastEffective, { ...desired, services: effective }),
     memory:
@@ -92,37 +96,40 @@ export function applyHealth(input: HealthInput, caches = new Caches()): AppliedH
   };
 }
 
-const hasStartedNodes = ({ base, startsAtMs }: ServiceHealth) =>
-  base.policy.startDelayMs && startsAtMs === undefined;
+const hasStartedNodes = ({ declared, startsAtMs }: ServiceHealth) =>
+  declared.policy.startDelayMs && startsAtMs === undefined;
 
 /**
- * A removed service and a new one get the same key if they have the same owner, and only one of them is a mark service,
- * as after a change of `portGrouping`.
+ * Pairs a removed service with the one that replaces it after a change of `portGrouping`. The two get the same key if
+ * they have the same owner, and exactly one of them is a firewall mark service.
  */
 const keyAcrossRegrouping = ({ owner, key }: DesiredVirtualService, isRemoved: boolean) =>
   `${objectKey(owner)} ${(key.kind === 'mark') === isRemoved}`;
 
 /**
- * Selects the services that have changed since their health was evaluated. `base` is the service from which it was
+ * Selects the services that have changed since their health was evaluated. `declared` is the service from which it was
  * evaluated, and `effective` is the result.
  */
-function ifEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
-  return (health === undefined ? service && needsHealth(service) : health.base !== service) || undefined;
+function selectIfEdited(service?: DesiredVirtualService, health?: ServiceHealth): true | undefined {
+  return (
+    (health === undefined ? service && isAffectedByHealth(service) : health.declared !== service) || undefined
+  );
 }
 
-const wakeOf = ({ wakeAtMs }: ServiceHealth) => wakeAtMs;
-const effectiveOf = (service?: DesiredVirtualService, health?: ServiceHealth) => health?.effective ?? service;
+const wakeTimeOf = ({ wakeAtMs }: ServiceHealth) => wakeAtMs;
+const effectiveServiceOf = (service?: DesiredVirtualService, health?: ServiceHealth) =>
+  health?.effective ?? service;
 
 /** Whether evaluating the service again would give the same result. */
 function isUnchanged(
   before: ServiceHealth,
   now: {
     readonly service: DesiredVirtualService;
-    readonly view: HealthView;
+    readonly view: HealthObservations;
     readonly nowMs: number;
   },
 ): boolean {
-  if (before.base !== now.service) return false;
+  if (before.declared !== now.service) return false;
   if (before.wakeAtMs !== undefined && now.nowMs >= before.wakeAtMs) return false;
   for (const { entry, checkState } of before.servers.values()) {
     if (checkState === undefined) continue;
@@ -144,7 +151,7 @@ const lastCounts = cacheSlot<
 
 /** Input for `detectIsolation`: the servers that count as up, and whether their last probe got a response. */
 function countFailing(
-  { desired, view, memory, changed }: HealthInput,
+  { desired, observations, memory, changed }: HealthInput,
   caches: Caches,
 ): {
   readonly services: readonly ServiceProbeCounts[];
@@ -158,7 +165,7 @@ function countFailing(
   ];
   const edits = [...edited.map(({ key }) => key), ...(changed ?? memory.services.keys())].map((key) => {
     const [service, health] = [desired.services.get(key), memory.services.get(key)];
-    return [key, service && health && countServiceFailures(service, health, view)] as const;
+    return [key, service && health && countServiceFailures(service, health, observations)] as const;
   });
   const counts = withEdits(last?.counts ?? emptyMap, new Map(edits));
   slot.last = { desired, memory, counts };
@@ -184,7 +191,7 @@ const hostsOf = ({ hosts }: FailureCounts) => hosts;
 function countServiceFailures(
   service: DesiredVirtualService,
   { servers }: ServiceHealth,
-  view: HealthView,
+  view: HealthObservations,
 ): FailureCounts {
   let serving = 0;
   const hosts: string[] = [];

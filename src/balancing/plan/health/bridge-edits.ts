@@ -125,7 +125,7 @@ function listKeptServers(
   const isAwaiting = current !== undefined && isSettling(current, health?.services.get(key)?.servers);
   return [...Map.groupBy(lostServers, ([, { owner }]) => objectKey(owner))].flatMap(([owner, servers]) => {
     const realServer = objects.realServers.get(owner);
-    return isAwaiting || isUnderWay(realServer, plan, current, context)
+    return isAwaiting || isEditUnderWay(realServer, plan, current, context)
       ? servers.filter(([, server]) => !isTakenOut(server, realServer, context))
       : [];
   });
@@ -137,7 +137,7 @@ function listKeptServers(
  * @param plan the VirtualService before the change
  * @param current the kernel service as it is declared now
  */
-function isUnderWay(
+function isEditUnderWay(
   realServer: RealServerResource | undefined,
   plan: VirtualServicePlan,
   current: DesiredVirtualService | undefined,
@@ -156,9 +156,9 @@ function isUnderWay(
       (lacksEndpoints(realServer, context) && hasSuccessor(plan, context))
     );
   // The RealServer now names a VirtualService that has not arrived yet.
-  const hasMovedAhead =
+  const awaitsItsService =
     currentServiceName !== undefined && !context.objects.virtualServices.has(currentServiceName);
-  return hasMovedAhead || hasSuccessor(plan, context) || awaitsEndpoints(name, context);
+  return awaitsItsService || hasSuccessor(plan, context) || awaitsEndpoints(name, context);
 }
 
 const portReasons: ReadonlySet<Reason> = new Set([
@@ -199,7 +199,8 @@ function hasSuccessor(
       ? (objects.virtualServices.get(objectKey(object)) ?? [])
       : [],
   );
-  // The controller has not accepted `pendingVirtualServices` yet, nor the newest ports of those in `awaitingPorts`.
+  // A successor waits in one of three ways: the controller has not accepted it yet (`pendingVirtualServices`), has not
+  // accepted its newest ports (`awaitingPorts`), or the plan has rejected it as `Conflicted`.
   return [
     ...objects.pendingVirtualServices.values(),
     ...(objects.awaitingPorts?.values() ?? []),
@@ -243,6 +244,7 @@ function isTakenOut(
     drainsAddress(realServer.spec, rip) ||
     listSlices(realServer, context).some(({ spec }) =>
       spec.endpoints.some(
+        // A draining endpoint with `lastResort` is still ready, and may serve while no other endpoint does.
         (endpoint) =>
           endpoint.address === rip && phaseOf(endpoint) === 'Draining' && endpoint.lastResort !== true,
       ),

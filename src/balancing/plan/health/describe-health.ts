@@ -1,6 +1,6 @@
 import { formatObjectRef } from '#api';
 import { compareText } from '#base';
-import { describeCheck, describeResult, type FailureReason } from '#health/pure';
+import { describeCheck, describeCheckFailure, type FailureReason } from '#health/pure';
 import type { HealthMemory, ServerHealth, ServiceHealth } from './health-types.ts';
 import type { DesiredRealServer } from '../types.ts';
 
@@ -69,7 +69,7 @@ export interface HealthSummary {
   readonly checked: number;
 }
 
-/** Summarises the failing servers and services for the status. `base` is a service as its objects describe it. */
+/** Summarises the failing servers and services for the status. `declared` is a service as its objects describe it. */
 export function describeHealth({ services }: HealthMemory): HealthSummary {
   const failing: FailingServer[] = [];
   const degraded: DegradedService[] = [];
@@ -77,7 +77,7 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
   let checked = 0;
   for (const [service, health] of services) {
     const examples: string[] = [];
-    for (const [key, server] of health.base.realServers) {
+    for (const [key, server] of health.declared.realServers) {
       const serverHealth = health.servers.get(key);
       if (server.check === undefined || serverHealth === undefined) continue;
       checked++;
@@ -86,10 +86,12 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       const object = formatObjectRef(server.owner);
       // A standby is alive but declines clients, as a database replica does, which is no failure.
       const isAsExpected = serverHealth.isUp || health.standbys.has(key);
-      if (server.owner.kind === 'RealServer') noteAddress(addresses, object, server.key.rip, isAsExpected);
+      if (server.owner.kind === 'RealServer')
+        recordAddressHealth(addresses, object, server.key.rip, isAsExpected);
       if (isAsExpected) continue;
       const cause = describeFailure(server, serverHealth);
-      const isOwnPod = server.checksOwnPod === true && server.owner.namespace === health.base.owner.namespace;
+      const isOwnPod =
+        server.checksOwnPod === true && server.owner.namespace === health.declared.owner.namespace;
       if (isOwnPod && cause !== undefined) examples.push(`${key} fails ${cause}`);
       failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(serverHealth) });
     }
@@ -98,7 +100,7 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
     const [example] = examples.toSorted();
     degraded.push({
       service,
-      object: formatObjectRef(health.base.owner),
+      object: formatObjectRef(health.declared.owner),
       fault,
       up: health.isAllSilent ? 0 : health.counts.up,
       total: health.counts.total,
@@ -121,7 +123,7 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
 /** Returns the check of a server and its result, such as `GET /healthz: 404, expected 200-399`, unless it passes. */
 export function describeFailure(server: DesiredRealServer, { checkState }: ServerHealth): string | undefined {
   if (server.check === undefined || checkState?.reason === undefined || checkState.isUp) return undefined;
-  return `${describeServerCheck(server)}: ${describeResult(server.check.probe.spec, checkState.reason, checkState.status)}`;
+  return `${describeServerCheck(server)}: ${describeCheckFailure(server.check.probe.spec, checkState.reason, checkState.status)}`;
 }
 
 /** Names the check of a server, and where it goes unless that is the server's own address and port. */
@@ -132,7 +134,7 @@ export function describeServerCheck({ key, check }: DesiredRealServer): string |
   return `${describeCheck(spec)}${port}${check.goesThroughService ? ' through the VIP' : ''}`;
 }
 
-function noteAddress(
+function recordAddressHealth(
   addresses: Map<string, { readonly all: Set<string>; readonly down: Set<string> }>,
   object: string,
   rip: string,

@@ -2,7 +2,7 @@ import { isEqualJson } from '#base';
 import {
   dampCheckState,
   endHold,
-  isDeclined,
+  isDecliningClients,
   isPanicking,
   isQuorumMet,
   mayBeNetworkFault,
@@ -11,11 +11,11 @@ import {
 } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
 import { activateLastResorts } from '../real-servers/last-resort.ts';
-import { hasGroups, shareWeights } from '../real-servers/share-weights.ts';
+import { hasGroups, setInterdependentWeights } from '../real-servers/share-weights.ts';
 import type { ServerHealth, ServiceHealth } from './health-types.ts';
-import { findGrace, findPassingSince, isUnresponsive, type GraceInput } from './isolation-grace.ts';
+import { findGraceEndMs, findPassingSinceMs, isUnresponsive, type GraceInput } from './isolation-grace.ts';
 import { findNodeStartTime, findUsableAt, isQuorumMember, isNode, isSettling } from './settling.ts';
-import type { DesiredRealServer, DesiredVirtualService, Intent } from '../types.ts';
+import type { DesiredRealServer, DesiredVirtualService, ServerIntent } from '../types.ts';
 
 export interface ServiceHealthInput extends GraceInput {
   /** The health of this service in the last reconcile. */
@@ -38,7 +38,7 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const { service, before, nowMs } = input;
   const { policy } = service;
   const servers = new Map<string, ServerHealth>();
-  const passingSinceMs = findPassingSince(input);
+  const passingSinceMs = findPassingSinceMs(input);
   for (const [key, server] of service.realServers)
     servers.set(key, evaluateServer(key, server, input, passingSinceMs));
   releaseFlappingIfNeeded(servers, input);
@@ -49,16 +49,18 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
   const passingCount = members.filter(
     (member) => member.isUp && servers.get(member.key)?.graceUntilMs === undefined,
   ).length;
-  const isBelowThreshold = isPanicking(policy.panicThresholdPercent, passingCount, members.length);
-  const membersAfterPanic = isBelowThreshold ? members.map((member) => ({ ...member, isUp: true })) : members;
+  const isBelowPanicThreshold = isPanicking(policy.panicThresholdPercent, passingCount, members.length);
+  const membersAfterPanic = isBelowPanicThreshold
+    ? members.map((member) => ({ ...member, isUp: true }))
+    : members;
   const startsAtMs = awaitNewServers(servers, membersAfterPanic, input);
-  const isAwaiting = isSettling(service, servers);
+  const isAwaitingNewServers = isSettling(service, servers);
   // While new servers await their first probe, the service neither enters panic mode nor loses its quorum.
-  const stateToKeep = isAwaiting && upCount > 0 ? before : undefined;
-  const panics = stateToKeep?.isPanicking !== false && isBelowThreshold;
+  const stateToKeep = isAwaitingNewServers && upCount > 0 ? before : undefined;
+  const isInPanicMode = stateToKeep?.isPanicking !== false && isBelowPanicThreshold;
   const isQuorate =
     stateToKeep?.isQuorumMet === true ||
-    isQuorumMet(policy.quorum, panics ? membersAfterPanic : members, before?.isQuorumMet);
+    isQuorumMet(policy.quorum, isInPanicMode ? membersAfterPanic : members, before?.isQuorumMet);
   const isSorryServing =
     !isQuorate &&
     [...service.realServers].some(
@@ -66,9 +68,10 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     );
   const hasStarted = (key: string): boolean =>
     startsAtMs === undefined || !isNode(service.realServers.get(key));
-  const isUp = (key: string): boolean => hasStarted(key) && (panics || (servers.get(key)?.isUp ?? true));
-  // If this host is a VRRP backup and a server too, it gets only the clients that the master has chosen its server for
-  // (`servesPeers` is `Only`). It must not pass them on to a sorry server elsewhere.
+  const isUp = (key: string): boolean =>
+    hasStarted(key) && (isInPanicMode || (servers.get(key)?.isUp ?? true));
+  // This host may be a VRRP backup and a real server at once (`servesPeers` is `Only`). Its only clients are then those
+  // that the master has sent to its local server. It must not pass them on to a sorry server elsewhere.
   const servesMaster = members.some(
     ({ key }) => service.realServers.get(key)?.servesPeers === 'Only' && isUp(key),
   );
@@ -83,7 +86,10 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
       service,
       isUp: isUp(key),
       isSorryServing: isSorryServing && !(servesMaster && server.isSorry && !server.servesPeers),
-      isBehindSorry: isSorryServing && policy.hasOwnQuorum && input.view.weightOf(input.key, key) === 0,
+      isBehindSorry:
+        isSorryServing &&
+        policy.hasConfiguredQuorum &&
+        input.observations.kernelWeightOf(input.key, key) === 0,
       health,
       nowMs,
     });
@@ -94,23 +100,23 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
     activateLastResorts(effectiveServers, (key) => hasStarted(key) && servers.get(key)?.isUp !== false) &&
     hasGroups(effectiveServers)
   )
-    shareWeights(service.config.scheduler, effectiveServers);
+    setInterdependentWeights(service.config.scheduler, effectiveServers);
   for (const [key, effective] of effectiveServers) {
     const last = before?.effective.realServers.get(key);
     if (last !== undefined && isEqualJson(last, effective)) effectiveServers.set(key, last);
   }
   return {
-    base: service,
-    effective: withServers(service, effectiveServers, before?.effective),
+    declared: service,
+    effective: withEffectiveServers(service, effectiveServers, before?.effective),
     servers,
     counts: { up: upCount, total: members.length - standbys.size },
     standbys,
     isAllSilent: upCount > 0 && passingCount === 0,
     isQuorumMet: isQuorate,
-    isPanicking: panics,
+    isPanicking: isInPanicMode,
     isSorryServing,
     startsAtMs,
-    isSettling: isAwaiting,
+    isSettling: isAwaitingNewServers,
     wakeAtMs: wakeTimes.length === 0 ? undefined : Math.min(...wakeTimes),
   };
 }
@@ -123,14 +129,17 @@ export function evaluateService(input: ServiceHealthInput): ServiceHealth {
 function awaitNewServers(
   servers: Map<string, ServerHealth>,
   members: readonly QuorumMember[],
-  { key, service, view, before, isRegrouped, nowMs }: ServiceHealthInput,
+  { key, service, observations, before, isRegrouped, nowMs }: ServiceHealthInput,
 ): number | undefined {
   const lastResorts = [...servers].flatMap(([name, { isUp }]) =>
     service.realServers.get(name)?.lastResort ? { key: name, isUp } : [],
   );
   const nodes = [...members, ...lastResorts]
     .filter((member) => isNode(service.realServers.get(member.key)))
-    .map((node) => ({ ...node, isInUse: isRegrouped || (view.weightOf(key, node.key) ?? 0) > 0 }));
+    .map((node) => ({
+      ...node,
+      isInUse: isRegrouped || (observations.kernelWeightOf(key, node.key) ?? 0) > 0,
+    }));
   const startsAtMs = findNodeStartTime(service, before, nodes, nowMs);
   for (const [name, health] of servers) {
     const nodeStartMs = isNode(service.realServers.get(name)) ? startsAtMs : undefined;
@@ -198,13 +207,13 @@ function findStandbys(
 ): ReadonlySet<string> {
   if (!hasExpectedUp) return noStandbys;
   const declining = members.filter(
-    ({ key, isUp }) => !isUp && isDeclined(servers.get(key)?.checkState?.reason),
+    ({ key, isUp }) => !isUp && isDecliningClients(servers.get(key)?.checkState?.reason),
   );
   return new Set(declining.map(({ key }) => key));
 }
 
 /**
- * Returns the servers, with the weight of each group (a RealServer with `weightOf: Group`) divided among those of its
+ * Returns the servers, with the weight of each group (a RealServer with `kernelWeightOf: Group`) divided among those of its
  * servers that are up.
  */
 function withSharedWeights(
@@ -213,14 +222,14 @@ function withSharedWeights(
 ): ReadonlyMap<string, DesiredRealServer> {
   if (!hasGroups(realServers)) return realServers;
   const up = new Map([...realServers].filter(([key]) => isUp(key)));
-  shareWeights(config.scheduler, up);
+  setInterdependentWeights(config.scheduler, up);
   return new Map([...realServers].map(([key, server]) => [key, up.get(key) ?? server]));
 }
 
 /** Notes how a server fails its check. A server that responds only to decline clients is alive, and has no fault. */
 function withFault(server: DesiredRealServer, health: ServerHealth | undefined): DesiredRealServer {
   const { isUp = true, reason } = health?.checkState ?? {};
-  if (isUp || reason === undefined || isDeclined(reason)) return server;
+  if (isUp || reason === undefined || isDecliningClients(reason)) return server;
   const type = server.check?.probe.spec.type ?? 'script';
   const isSilent = type !== 'script' && mayBeNetworkFault(type, reason);
   return { ...server, fault: isSilent ? 'Silent' : reason === 'ConnectionRefused' ? 'Refusing' : 'Broken' };
@@ -246,16 +255,19 @@ function evaluateServer(
   input: ServiceHealthInput,
   passingSinceMs: number,
 ): ServerHealth {
-  const { key, service, view, isolation, nowMs, before } = input;
+  const { key, service, observations, isolation, nowMs, before } = input;
   const { check } = server;
   // A server counts as new when its check restarts, so a node that has pods again carries no earlier failures.
-  const isNew = before?.base.realServers.get(serverKey)?.check === undefined && server.check !== undefined;
+  const isNew =
+    before?.declared.realServers.get(serverKey)?.check === undefined && server.check !== undefined;
   const lastHealth = isNew ? undefined : before?.servers.get(serverKey);
   const entry = formatEntry(key, serverKey);
-  const checkState = server.check === undefined ? undefined : view.stateOf(entry);
+  const checkState = server.check === undefined ? undefined : observations.stateOf(entry);
   const isPassing = checkState?.isUp ?? true;
-  // After a restart of an isolated director, a silent server stays in the services whose weights still use it.
-  const wasInUse = view.wasIsolated === true && (view.weightOf(key, serverKey) ?? 0) > 0;
+  // After the restart of an isolated director, a silent server still counts as up if it has a weight above 0 in the
+  // kernel.
+  const wasInUse =
+    observations.wasIsolated === true && (observations.kernelWeightOf(key, serverKey) ?? 0) > 0;
   const flaps = lastHealth?.flaps ?? newFlapHistory(isPassing || wasInUse);
   // With `hasBypass`, traffic is simply routed while the service has no server. Silent servers then get no grace
   // period.
@@ -267,14 +279,15 @@ function evaluateServer(
   // A server that falls silent during an isolation keeps counting as a sign of that isolation after it is marked down.
   const isCutOff =
     isSilent &&
-    (view.wasIsolated === true || (isolation !== undefined && (flaps.isUp || lastHealth?.isCutOff === true)));
+    (observations.wasIsolated === true ||
+      (isolation !== undefined && (flaps.isUp || lastHealth?.isCutOff === true)));
   const graceUntilMs =
     isSilent && flaps.isUp
-      ? findGrace(check, Math.max(checkState.sinceMs, passingSinceMs), input)
+      ? findGraceEndMs(check, Math.max(checkState.sinceMs, passingSinceMs), input)
       : undefined;
   const { history, isUp, heldUntilMs } = dampCheckState(
     // With `flapDamping: false`, a server that passes gets an empty history of failures, so it is never held down.
-    isPassing && server.check?.isDamped === false ? newFlapHistory(flaps.isUp) : flaps,
+    isPassing && server.check?.hasFlapDamping === false ? newFlapHistory(flaps.isUp) : flaps,
     isPassing || graceUntilMs !== undefined,
     nowMs,
   );
@@ -290,9 +303,9 @@ function evaluateServer(
 function firstUpSinceMs(
   serverKey: string,
   { config }: DesiredRealServer,
-  { key, service, view, nowMs }: ServiceHealthInput,
+  { key, service, observations, nowMs }: ServiceHealthInput,
 ): number {
-  const weight = view.weightOf(key, serverKey);
+  const weight = observations.kernelWeightOf(key, serverKey);
   if (weight === undefined || weight === 0) return nowMs;
   if (weight >= config.weight) return -Infinity;
   return nowMs - (service.policy.slowStartMs ?? 0) * (weight / config.weight);
@@ -304,8 +317,8 @@ interface EffectiveServerInput {
   readonly isUp: boolean;
   readonly isSorryServing: boolean;
   /**
-   * Whether the kernel has the server at weight 0 while the sorry server serves. The lost quorum explains that weight
-   * as well as a failure does.
+   * Whether the kernel has the server at weight 0 while the sorry server serves. That weight does not show that the
+   * server has failed, because a lost quorum gives it to all servers.
    */
   readonly isBehindSorry: boolean;
   readonly health: ServerHealth | undefined;
@@ -324,7 +337,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
   const { server, service, isUp, isSorryServing, health, nowMs } = input;
   const { slowStartMs, onFailure } = service.policy;
   const withoutSlowStart = (effective: DesiredRealServer) => ({ effective, nextStepAtMs: undefined });
-  const quiesce = (intent: Intent) =>
+  const quiesce = (intent: ServerIntent) =>
     withoutSlowStart({ ...server, config: { ...server.config, weight: 0 }, intent });
   const removesOnFailure = onFailure === 'Remove';
   const { intent } = server;
@@ -344,6 +357,8 @@ function effectiveServerOf(input: EffectiveServerInput): {
     const isUnknown = health?.checkState?.isProven === false;
     if (isUnknown && input.isBehindSorry) return quiesce(intent);
     if (removesOnFailure && health?.isUp === false && !isUnknown) return quiesce('ForceRemoved');
+    // A server with the field `lastResort` may serve while no other does. The intent `LastResort` says that it has
+    // weight 0 for now.
     return quiesce(intent === 'Drained' ? 'Standby' : server.lastResort ? 'LastResort' : 'Failed');
   }
   if (!isUp && intent === 'Unready' && health?.isUp === false)
@@ -364,7 +379,7 @@ function effectiveServerOf(input: EffectiveServerInput): {
  * Returns the service with these servers, reusing the object of the input or of the last reconcile if it is equal.
  * `bridged` says what is kept through a half-written edit.
  */
-function withServers(
+function withEffectiveServers(
   base: DesiredVirtualService,
   effectiveServers: ReadonlyMap<string, DesiredRealServer>,
   last: DesiredVirtualService | undefined,

@@ -2,17 +2,20 @@ import type { FlapHistory, Isolation, CheckState } from '#health/pure';
 import type { DesiredVirtualService } from '../types.ts';
 
 /** What the prober and the kernel report about the servers. */
-export interface HealthView {
+export interface HealthObservations {
   /**
    * Returns the check state of an entry, which is one real server in one kernel service (`formatEntry`), or undefined
    * if it has no check.
    */
   stateOf(entry: string): CheckState | undefined;
   /** The present weight in the kernel, for a server that this process sees for the first time. */
-  weightOf(service: string, server: string): number | undefined;
+  kernelWeightOf(service: string, server: string): number | undefined;
   /** Whether every uplink is down, so that no probe can leave the host. */
   readonly isUplinkDown: boolean;
-  /** Set in the first reconcile if the previous process was isolated. The servers that are down then count as cut off. */
+  /**
+   * Set in the first reconcile if the previous process was isolated. The silent servers that are down then count as
+   * signs of that isolation (`isCutOff`).
+   */
   readonly wasIsolated?: boolean;
 }
 
@@ -29,7 +32,7 @@ export interface HealthMemory {
 /** The health of one service. Times are on the monotonic clock that the prober uses for its check states. */
 export interface ServiceHealth {
   /** The service as the objects describe it. */
-  readonly base: DesiredVirtualService;
+  readonly declared: DesiredVirtualService;
   /** The service as the kernel should have it. */
   readonly effective: DesiredVirtualService;
   /** By `formatRealServerKey`. */
@@ -41,7 +44,7 @@ export interface ServiceHealth {
    * pass it as the user expects (`expectedUp`). They do not count as failing.
    */
   readonly standbys: ReadonlySet<string>;
-  /** Whether servers count as up only because this director is or was isolated, and none responds. */
+  /** Whether no server responds, and servers count as up only because this director is or was isolated. */
   readonly isAllSilent: boolean;
   readonly isQuorumMet: boolean;
   /** Whether so few servers are up that the checks are ignored (`panicThresholdPercent`). */
@@ -69,7 +72,10 @@ export interface ServerHealth {
   readonly checkState: CheckState | undefined;
   /** The recent failures, for flap damping. */
   readonly flaps: FlapHistory;
-  /** The effective state: after flap damping and `graceUntilMs`. */
+  /**
+   * Whether the server counts as up. This can differ from its check: flap damping holds it down (`heldUntilMs`), and
+   * the grace period of an isolation keeps it up (`graceUntilMs`).
+   */
   readonly isUp: boolean;
   /**
    * Whether the server fell silent during the present isolation. It then still counts as a sign of that isolation after

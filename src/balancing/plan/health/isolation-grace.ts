@@ -5,13 +5,13 @@
 import { isSuspect, maxProbePeriodMs, mayBeNetworkFault, type CheckState } from '#health/pure';
 import { formatEntry } from '../format-entry.ts';
 import type { DesiredVirtualService, ServerCheck } from '../types.ts';
-import type { HealthMemory, HealthView } from './health-types.ts';
+import type { HealthMemory, HealthObservations } from './health-types.ts';
 
 export interface GraceInput extends Pick<HealthMemory, 'isolation' | 'isolatedUntilMs'> {
   /** The result of `formatVirtualServiceKey`. */
   readonly key: string;
   readonly service: DesiredVirtualService;
-  readonly view: HealthView;
+  readonly observations: HealthObservations;
   /** The current monotonic time, from the clock that also timestamps the check states. */
   readonly nowMs: number;
 }
@@ -23,9 +23,10 @@ export function isUnresponsive({ probe }: ServerCheck, { isUp, reason }: CheckSt
 
 /**
  * Returns since when a server or backup of the service has been passing its check while the director is isolated, or
- * Infinity if none does. From then on, the silent servers are no longer needed.
+ * Infinity if none does. From then on, the servers that do not reply are no longer needed. A server without a check
+ * counts as having always passed.
  */
-export function findPassingSince({ key, service, view, isolation }: GraceInput): number {
+export function findPassingSinceMs({ key, service, observations, isolation }: GraceInput): number {
   let sinceMs = Infinity;
   // The other kind of isolation is a lost uplink, with which no server passes.
   if (isolation !== 'MostServersFail') return sinceMs;
@@ -33,7 +34,7 @@ export function findPassingSince({ key, service, view, isolation }: GraceInput):
     // An entry with `refuses` is no server: the director itself refuses its clients.
     if (config.weight === 0 || refuses) continue;
     if (check === undefined) return -Infinity;
-    const state = view.stateOf(formatEntry(key, serverKey));
+    const state = observations.stateOf(formatEntry(key, serverKey));
     // The state must come from probes (`isProven`), and the latest probe must not have failed (`isSuspect`).
     if (state?.isUp === true && state.isProven && !isSuspect(state))
       sinceMs = Math.min(sinceMs, state.sinceMs);
@@ -47,7 +48,7 @@ export function findPassingSince({ key, service, view, isolation }: GraceInput):
  * @param replaceableSinceMs since when the silent server has been failing while another server of its service passes,
  * or Infinity
  */
-export function findGrace(
+export function findGraceEndMs(
   { policy, probe }: ServerCheck,
   replaceableSinceMs: number,
   { isolation, isolatedUntilMs = -Infinity, nowMs }: GraceInput,

@@ -40,12 +40,12 @@ function quiesceServer(server: DesiredRealServer): DesiredRealServer {
  * with weight 0 that was not already draining gets the weight from its object.
  *
  * @param desired the desired state as the objects describe it
- * @param isLeaving whether the state file has a drain for an entry (`formatEntry`)
+ * @param hasDrainRecord whether the state file has a drain for an entry (`formatEntry`)
  */
 export function tableWithoutMaintenance(
   table: IpvsTable,
   desired: DesiredState,
-  isLeaving: (entry: string) => boolean,
+  hasDrainRecord: (entry: string) => boolean,
 ): Pick<IpvsTable, 'get' | 'entries'> {
   const restoredServices = new Map<string, ObservedVirtualService>();
   return {
@@ -53,25 +53,26 @@ export function tableWithoutMaintenance(
     get(key) {
       const [service, desiredService] = [table.get(key), desired.services.get(key)];
       if (service !== undefined && desiredService !== undefined && !restoredServices.has(key))
-        restoredServices.set(key, withWeights(key, service, desiredService, isLeaving));
+        restoredServices.set(key, withRestoredWeights(key, service, desiredService, hasDrainRecord));
       return restoredServices.get(key) ?? service;
     },
   };
 }
 
-function withWeights(
+function withRestoredWeights(
   key: string,
   service: ObservedVirtualService,
   desiredService: DesiredVirtualService,
-  isLeaving: (entry: string) => boolean,
+  hasDrainRecord: (entry: string) => boolean,
 ): ObservedVirtualService {
   const realServers = new Map<string, ObservedRealServer>();
   for (const [serverKey, observed] of service.realServers) {
     const weight = desiredService.realServers.get(serverKey)?.config.weight ?? 0;
-    const isHeldBack = observed.config.weight === 0 && weight > 0 && !isLeaving(formatEntry(key, serverKey));
+    const isZeroedByMaintenance =
+      observed.config.weight === 0 && weight > 0 && !hasDrainRecord(formatEntry(key, serverKey));
     realServers.set(
       serverKey,
-      isHeldBack ? { ...observed, config: { ...observed.config, weight } } : observed,
+      isZeroedByMaintenance ? { ...observed, config: { ...observed.config, weight } } : observed,
     );
   }
   return { ...service, realServers };

@@ -10,19 +10,22 @@ export interface RefusalInput {
   readonly hasDroppedResets: boolean;
 }
 
-export interface WithoutRefusing {
+export interface RefusalResult {
   readonly desired: DesiredState;
   /** The services in which a server has got weight 0 because it refuses connections. */
   readonly refusing: DesiredState['services'];
 }
 
-type Rules = Pick<DesiredState, 'ruleSources'>;
+type RuleSourcesInput = Pick<DesiredState, 'ruleSources'>;
 
 /**
  * Whether a server of this service may get weight 0 for refusing connections. FTP is exempt, because its data
  * connections need one particular server.
  */
-export function canTakeOutRefusing(service: DesiredVirtualService, { ruleSources }: Rules): boolean {
+export function canTakeOutRefusing(
+  service: DesiredVirtualService,
+  { ruleSources }: RuleSourcesInput,
+): boolean {
   const { key, owner } = service;
   // `ruleSources.parts` has the input of each VirtualService for the iptables rules, including its FTP control ports.
   const isFtp = ruleSources.parts
@@ -35,7 +38,11 @@ export function canTakeOutRefusing(service: DesiredVirtualService, { ruleSources
  * Gives weight 0 to the servers that refuse connections, in the services that allow it.
  * @param desired with the results of health checks applied
  */
-export function takeOutRefusing(desired: DesiredState, input: RefusalInput, caches: Caches): WithoutRefusing {
+export function takeOutRefusingServers(
+  desired: DesiredState,
+  input: RefusalInput,
+  caches: Caches,
+): RefusalResult {
   if (input.refusals.size === 0 && !input.hasDroppedResets) return { desired, refusing: emptyMap };
   return caches.memo(applyRefusals, desired, input);
 }
@@ -44,9 +51,9 @@ function applyRefusals(
   desired: DesiredState,
   { refusals, hasDroppedResets }: RefusalInput,
   caches: Caches,
-): WithoutRefusing {
+): RefusalResult {
   const { services, ruleSources } = desired;
-  const refusing = caches.map(withoutRefusing, services, { refusals, ruleSources });
+  const refusing = caches.map(zeroRefusingWeights, services, { refusals, ruleSources });
   return { desired: { ...desired, services: withEdits(services, refusing), hasDroppedResets }, refusing };
 }
 
@@ -54,21 +61,21 @@ function applyRefusals(
  * Gives weight 0 to the servers that refuse connections. If all do, they stay in use, so that the first to recover gets
  * clients at once.
  */
-function withoutRefusing(
+function zeroRefusingWeights(
   service: DesiredVirtualService,
   _key: string,
-  input: Pick<RefusalInput, 'refusals'> & Rules,
+  input: Pick<RefusalInput, 'refusals'> & RuleSourcesInput,
 ): DesiredVirtualService | undefined {
   if (!canTakeOutRefusing(service, input)) return undefined;
   const edits = new Map<string, DesiredRealServer>();
-  let hasOthers = false;
+  let hasAcceptingServer = false;
   for (const [key, server] of service.realServers) {
     // An entry with `refuses` is no server: the director refuses its clients on purpose.
     if (server.config.weight === 0 || server.refuses) continue;
     const refusal = isNatServer(server) ? input.refusals.get(key) : undefined;
-    if (refusal === undefined) hasOthers = true;
+    if (refusal === undefined) hasAcceptingServer = true;
     else edits.set(key, { ...server, config: { ...server.config, weight: 0 }, refusal });
   }
-  if (!hasOthers || edits.size === 0) return undefined;
+  if (!hasAcceptingServer || edits.size === 0) return undefined;
   return { ...service, realServers: new Map([...service.realServers, ...edits]) };
 }

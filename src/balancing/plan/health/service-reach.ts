@@ -10,7 +10,7 @@ interface ServiceReach {
   readonly name: string;
   readonly vips: readonly IpAddress[];
   /** Whether none of the regular servers, as opposed to sorry servers, works or can be reached. */
-  readonly isLost: boolean;
+  readonly hasNoWorkingServer: boolean;
   /**
    * Whether clients are still handled: by a sorry server, in panic mode (which ignores the checks), or by routing their
    * traffic past an intercepting service.
@@ -24,12 +24,12 @@ interface ServiceReach {
   readonly detectionMs: number;
 }
 
-interface ReachRules {
+interface ReachOptions {
   /**
-   * Whether other directors may have other objects, as when each reads its own files. If not, a service without servers
-   * has none on any director, says nothing about this one, and is omitted.
+   * Whether other directors may have other objects, as when each reads its own files. Otherwise, a service without
+   * servers has none on any director. It then says nothing about this director, and is omitted.
    */
-  readonly hasOwnObjects: boolean;
+  readonly mayPeersDiffer: boolean;
   /** Returns the interface that leads to a real server if its link is down. That is known without a health check. */
   readonly deadLinkTo: (rip: IpAddress) => string | undefined;
 }
@@ -44,18 +44,18 @@ type ReachWithoutVips = Omit<ServiceReach, 'name' | 'vips'> & { readonly vipOrMa
 export function listServiceReach(
   declared: DesiredState,
   health: HealthMemory,
-  rules: ReachRules,
+  options: ReachOptions,
   caches = new Caches(),
   unrouted: ReadonlyMap<string, true> = emptyMap,
 ): readonly ServiceReach[] {
-  const services = caches.join(reachOf, [declared.services, health.services], rules);
+  const services = caches.join(reachOf, [declared.services, health.services], options);
   return caches.memo(withVips, services, { marks: declared.allocations.marks, unrouted });
 }
 
 function reachOf(
   service: DesiredVirtualService | undefined,
   health: ServiceHealth | undefined,
-  { hasOwnObjects, deadLinkTo }: ReachRules,
+  { mayPeersDiffer, deadLinkTo }: ReachOptions,
   last: ReachWithoutVips | undefined,
 ): ReachWithoutVips | undefined {
   // No election can move the address of a node.
@@ -65,12 +65,12 @@ function reachOf(
     ({ config, refuses }) => config.weight > 0 && !refuses,
   );
   // `omitsPeers` means that the service has servers, which were left out because they are other directors.
-  if (serversWithWeight.length === 0 && !hasOwnObjects && !service.omitsPeers) return undefined;
+  if (serversWithWeight.length === 0 && !mayPeersDiffer && !service.omitsPeers) return undefined;
   const members = serversWithWeight.filter(isQuorumMember);
   const { counts, isAllSilent = false, isSorryServing = false, isPanicking = false } = health ?? {};
   // A server with `graceUntilMs` does not respond, and counts as up only because the director is or was isolated. Such
   // a sorry server is no fallback.
-  const hasSorryPage =
+  const hasSorryFallback =
     isSorryServing &&
     [...(health?.servers ?? [])].some(
       ([key, { isUp, graceUntilMs }]) =>
@@ -82,11 +82,12 @@ function reachOf(
   const intervalMs = check === undefined ? 0 : maxProbePeriodMs(check.probe);
   return keepIfEqual(last, {
     vipOrMark: vipOrMarkOf(service),
-    isLost: counts?.up === 0 || isAllSilent || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
+    hasNoWorkingServer:
+      counts?.up === 0 || isAllSilent || members.every(({ key }) => deadLinkTo(key.rip) !== undefined),
     hasServerInUse: [...(health?.effective.realServers.values() ?? [])].some(
       ({ key, config, refuses }) => config.weight > 0 && !refuses && deadLinkTo(key.rip) === undefined,
     ),
-    hasFallback: hasSorryPage || isPanicking || service.policy.hasBypass === true,
+    hasFallback: hasSorryFallback || isPanicking || service.policy.hasBypass === true,
     intervalMs,
     detectionMs: ((check?.policy.failureThreshold ?? 0) + 1) * intervalMs + (check?.probe.timeoutMs ?? 0),
   });
@@ -98,18 +99,20 @@ function withVips(
 ): readonly ServiceReach[] {
   const vipsOfMark = vipsByMark(marks);
   const list: ServiceReach[] = [];
-  services.forEach(({ vipOrMark, isLost, hasFallback, hasServerInUse, intervalMs, detectionMs }, name) => {
-    const isRouted = !unrouted.has(name);
-    list.push({
-      name,
-      vips: listVips(vipOrMark, vipsOfMark),
-      isLost: isLost || !isRouted,
-      hasFallback,
-      hasServerInUse: hasServerInUse && isRouted,
-      intervalMs,
-      detectionMs,
-    });
-  });
+  services.forEach(
+    ({ vipOrMark, hasNoWorkingServer, hasFallback, hasServerInUse, intervalMs, detectionMs }, name) => {
+      const isRouted = !unrouted.has(name);
+      list.push({
+        name,
+        vips: listVips(vipOrMark, vipsOfMark),
+        hasNoWorkingServer: hasNoWorkingServer || !isRouted,
+        hasFallback,
+        hasServerInUse: hasServerInUse && isRouted,
+        intervalMs,
+        detectionMs,
+      });
+    },
+  );
   return list;
 }
 
@@ -133,8 +136,8 @@ export function listStartingVips(
 ): ReadonlySet<IpAddress> {
   const vipsOfMark = vipsByMark(allocations.marks);
   const vips = new Set<IpAddress>();
-  health.services.forEach(({ base, isSettling }) => {
-    if (isSettling) for (const vip of listVips(vipOrMarkOf(base), vipsOfMark)) vips.add(vip);
+  health.services.forEach(({ declared, isSettling }) => {
+    if (isSettling) for (const vip of listVips(vipOrMarkOf(declared), vipsOfMark)) vips.add(vip);
   });
   return vips;
 }
@@ -145,8 +148,8 @@ function listVips(vipOrMark: VipOrMark, vipsOfMark: ReturnType<typeof vipsByMark
 
 /**
  * Returns the services that this director may be unable to serve because it is isolated. That is normally all of them.
- * The exception is if the only sign of isolation is that most checked servers fail, and these all belong to one of
- * several namespaces. Only their services are then returned, because their failures say nothing about the other
+ * There is one exception: the only sign of isolation is that most checked servers fail, and these all belong to one of
+ * several namespaces. Only the checked services are then returned, because their failures say nothing about the other
  * namespaces.
  */
 export function listIsolatedServices(
@@ -155,11 +158,11 @@ export function listIsolatedServices(
 ): 'All' | ReadonlyMap<string, true> {
   if (health.isolation !== 'MostServersFail') return health.isolation === undefined ? emptyMap : 'All';
   const checkedServices = [...health.services].filter(
-    ([, { base, servers }]) =>
-      base.policy.hasBypass !== true &&
+    ([, { declared, servers }]) =>
+      declared.policy.hasBypass !== true &&
       [...servers.values()].some(({ isUp, checkState }) => isUp && checkState !== undefined),
   );
-  const namespaces = new Set(checkedServices.map(([, { base }]) => base.owner.namespace));
+  const namespaces = new Set(checkedServices.map(([, { declared }]) => declared.owner.namespace));
   const affectsAllServices =
     namespaces.size > 1 || [...services.values()].every(({ owner }) => namespaces.has(owner.namespace));
   return affectsAllServices ? 'All' : new Map(checkedServices.map(([key]) => [key, true]));

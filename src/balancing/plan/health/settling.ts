@@ -18,18 +18,18 @@ export function isQuorumMember({ config, isSorry, refuses }: DesiredRealServer):
 }
 
 /**
- * Whether a server is a node (`deliverTo: Node`); only a node has a count of `members`. During a change to that mode,
+ * Whether a server is a node (`deliverTo: Node`); only a node has a count of `endpointCount`. During a change to that mode,
  * `bridgeEdits` may keep pods beside the nodes.
  */
 export function isNode(server: DesiredRealServer | undefined): boolean {
-  return server?.members !== undefined;
+  return server?.endpointCount !== undefined;
 }
 
 /**
  * Returns when the nodes of a new service start to get clients, or undefined if they do now. They wait for
  * `startDelayMs`, in which kube-proxy installs its rules. The delay begins when the first node is up; until then the
  * result is Infinity. Nodes that the kernel already uses are not new.
- * @param before the service's health in the last reconcile. Its `base` is the service as the objects described it then.
+ * @param before the service's health in the last reconcile. Its `declared` is the service as the objects described it then.
  */
 export function findNodeStartTime(
   { policy: { startDelayMs } }: DesiredVirtualService,
@@ -37,7 +37,7 @@ export function findNodeStartTime(
   nodes: readonly { readonly isUp: boolean; readonly isInUse: boolean }[],
   nowMs: number,
 ): number | undefined {
-  const hadNodeServers = before?.base.policy.startDelayMs !== undefined;
+  const hadNodeServers = before?.declared.policy.startDelayMs !== undefined;
   const isNew = hadNodeServers ? before.startsAtMs !== undefined : !nodes.some(({ isInUse }) => isInUse);
   if (startDelayMs === undefined || !isNew) return undefined;
   if (!nodes.some(({ isUp }) => isUp)) return Infinity;
@@ -56,8 +56,8 @@ export function findUsableAt(
   nowMs: number,
 ): number | undefined {
   if (startsAtMs !== undefined && startsAtMs !== Infinity) return startsAtMs;
-  // A server is awaited until its first probe has proved its state. A node of a new service is awaited although it
-  // fails, because it refuses probes until kube-proxy has opened its health port.
+  // A server is awaited until its first probe has decided whether it is up (`isProven`). A node of a new service is
+  // awaited although its probe fails, because it refuses probes until kube-proxy has opened its health port.
   const isAwaited = state?.isUp === false && (!state.isProven || startsAtMs !== undefined);
   return isAwaited && nowMs < state.sinceMs + firstProbeWaitMs ? state.sinceMs + firstProbeWaitMs : undefined;
 }
@@ -81,5 +81,5 @@ export function isSettling(
     isAnyAwaited ||= isAwaited;
     isAnyUsable ||= !isAwaited && health?.isUp !== false;
   }
-  return isAnyAwaited && (!isAnyUsable || policy.hasOwnQuorum || policy.panicThresholdPercent > 0);
+  return isAnyAwaited && (!isAnyUsable || policy.hasConfiguredQuorum || policy.panicThresholdPercent > 0);
 }

@@ -12,12 +12,12 @@ import type { AcceptedServices, Allocations, DesiredState, DesiredVirtualService
  */
 export function withdrawRoutedVips(
   desired: DesiredState,
-  lost?: ReadonlySet<IpAddress>,
+  vipsToWithdraw?: ReadonlySet<IpAddress>,
   caches = new Caches(),
 ): DesiredState {
-  if (lost?.size === 0 || !hasRoutedVips(desired)) return desired;
+  if (vipsToWithdraw?.size === 0 || !hasRoutedVips(desired)) return desired;
   return caches.memo(withVips, desired, {
-    vips: caches.memo(withdraw, desired.vips, { lost: lost && [...lost] }),
+    vips: caches.memo(withdraw, desired.vips, { lost: vipsToWithdraw && [...vipsToWithdraw] }),
   });
 }
 
@@ -73,7 +73,7 @@ export function findLostVips(
   unreached: ReadonlyMap<string, true> = emptyMap,
 ): ReadonlySet<IpAddress> {
   if (!hasRoutedVips(declared)) return new Set();
-  const servicesAfterHealth = caches.join(ifExpected, [declared.services, effective.services]);
+  const servicesAfterHealth = caches.join(ifShouldTakeClients, [declared.services, effective.services]);
   const expectedServices = caches.join(emptyIfUnreached, [servicesAfterHealth, unreached]);
   const [down, up] = [
     caches.tally(vipOrMarkIfDown, expectedServices),
@@ -84,9 +84,10 @@ export function findLostVips(
 
 /**
  * Selects the services that should take clients according to their objects. That includes one whose only servers were
- * left out because they are other directors (`omitsPeers`).
+ * left out because they are other directors (`omitsPeers`). It excludes the internal services that only forward health
+ * check probes (`isForProbes`).
  */
-function ifExpected(declared?: DesiredVirtualService, effective?: DesiredVirtualService) {
+function ifShouldTakeClients(declared?: DesiredVirtualService, effective?: DesiredVirtualService) {
   return declared !== undefined &&
     declared.isForProbes !== true &&
     (takesClients(declared) || declared.omitsPeers)
@@ -133,6 +134,7 @@ export function withdrawUnservedVips(effective: DesiredState, caches = new Cache
 }
 
 function vipOrMarkIfServed(service: DesiredVirtualService): readonly VipOrMark[] {
+  // An entry with `refuses` is no server: the director itself refuses its clients.
   const isServed = [...service.realServers.values()].some(
     ({ config, refuses }) => config.weight > 0 && refuses !== true,
   );

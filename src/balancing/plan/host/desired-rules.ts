@@ -46,7 +46,7 @@ export const ownerKindAnnotation = 'networking.lvs-operator.io/owner-kind';
 /**
  * The iptables rules of one VirtualService, as lists of the addresses and ports that need each kind of rule.
  * `computePacketRulesPart` explains them. The omitted lists are added later, from the pools, the host's facts and the
- * kernel's table.
+ * kernel's table. Among them, `answers` and `refusals` select the replies and the TCP resets of NAT servers.
  */
 export type PacketRulesPart = Omit<
   AddressRules,
@@ -98,9 +98,12 @@ export function computePacketRulesPart(plan: VirtualServicePlan, input: PartInpu
   const sourceNat: PortSpan[] = [];
   const mixed: PortSpan[] = [];
   const tracked: PortSpan[] = [];
-  // `tracked` ports have NAT servers, and `direct` ports have only DR or TUN servers. `mixed` ports have SNAT, but also
-  // DR or TUN servers or a node's address, so they must not be relayed. `routed` ports need the relay if their VIP is
-  // routed. On `servedHere` ports, this host is a real server itself.
+  // The ports are sorted into these lists:
+  // - `tracked`: the port has NAT servers.
+  // - `direct`: it has only DR or TUN servers.
+  // - `mixed`: it has SNAT, but also DR or TUN servers or a node's address, so it must not be relayed.
+  // - `routed`: it needs the relay if its VIP is routed.
+  // - `servedHere`: this host is one of its real servers.
   const direct: PortSpan[] = [];
   const servedHere: PortSpan[] = [];
   const routed: PortSpan[] = [];
@@ -125,8 +128,8 @@ export function computePacketRulesPart(plan: VirtualServicePlan, input: PartInpu
     }
   }
   const { spec } = plan.resource;
-  // kube-proxy has firewall rules for a Service with source ranges or with `externalTrafficPolicy: Local`. Only the
-  // latter gives a Service DR or TUN.
+  // kube-proxy has firewall rules for a Service with source ranges or with `externalTrafficPolicy: Local`. A method
+  // other than NAT shows the latter, because only such a Service gets DR or TUN.
   const isFilteredByProxy =
     isFromKubernetesService(plan) && (spec.sourceRanges.length > 0 || spec.forwarding.method !== 'NAT');
   // The lists are copied to save memory: in V8, an array that has grown keeps room for 16 more items, and its copy does
@@ -172,7 +175,7 @@ interface PacketRulesInput {
   /** The forwarding features that any service uses. */
   readonly needs: AllNeeds;
   readonly facts: DirectorFacts;
-  readonly pools: Pick<Pools, 'isManagedElsewhere' | 'isOpen' | 'isRouted'>;
+  readonly pools: Pick<Pools, 'isManagedElsewhere' | 'leavesPortsToHost' | 'isRouted'>;
   readonly hasNodePaths: boolean;
 }
 
@@ -188,6 +191,8 @@ export function collectRuleSources(
   { parts, needs, facts, pools, hasNodePaths }: PacketRulesInput,
   caches: Caches,
 ): RuleSources {
+  // SNAT uses these VIPs as the source address of their own TCP connections, so that another director can continue
+  // them.
   const sourceVips = caches.keyed(
     vipOf,
     facts.synchronizesSourceNat === true ? caches.memo(listOnLink, bindings, {}) : [],
@@ -218,8 +223,8 @@ export function joinRuleSources({ parts, host }: RuleSources): PacketRules {
 }
 
 /**
- * Selects the VIPs that can be the source address of SNAT. A routed VIP cannot, because routers would send the
- * responses to any director.
+ * Selects the VIPs that can be the source address of SNAT. A routed VIP cannot, even if it is on an uplink too
+ * (`isDual`), because routers would send the responses to any director.
  */
 const listOnLink = (bindings: readonly VipBinding[]) =>
   bindings.filter(({ announce, isDual }) => announce && isDual !== true);
@@ -252,9 +257,9 @@ function completePart(
     hasOwnServer,
     ...part
   } = ofService ?? ofAddress ?? {};
-  // The relay needs the sysctl `schedule_icmp` off, so it must also carry the ICMP errors of `mh` services, which need
-  // no relay otherwise. It carries them for each VIP with a relayed port. So these VIPs get port 0 as a relayed port,
-  // which has no connections.
+  // The relay needs the sysctl `schedule_icmp` off. It must then also carry the ICMP errors of `mh` services, which
+  // need no relay otherwise. It carries the ICMP errors of each VIP that has a relayed port. So the VIPs of `mh`
+  // services get port 0 as a relayed port, which has no connections.
   const icmpOnlyVips = hasRelayedPorts && routed.length === 0 ? hashedVips : [];
   const relayed = [
     ...routed,
@@ -267,7 +272,7 @@ function completePart(
     // host too.
     vips: vips.filter((vip) => !pools.isManagedElsewhere(vip)),
     sharedVips: vips.filter((vip) => pools.isManagedElsewhere(vip)),
-    openVips: vips.filter((vip) => pools.isOpen(vip)),
+    openVips: vips.filter((vip) => pools.leavesPortsToHost(vip)),
     servedHere: hasFailover ? servedHere : [],
     direct: directPorts === 'All' || (directPorts === 'Remote' && hasOwnServer !== true) ? direct : [],
     routed: relayed.filter(({ vip }) => hasRelay && pools.isRouted(vip)),
@@ -277,11 +282,13 @@ function completePart(
 
 function hostWideRules(facts: DirectorFacts, hasNodePaths: boolean): HostWideRules {
   return {
+    // The built-in chains in which foreign rules deny or redirect packets, and in which we must accept our traffic.
     acceptIn: facts.denyingChains ?? [],
     // Across subnets, packets that other directors relay arrive through a tunnel.
     uplinks: [...clientDevices(facts), ...(facts.relay === 'AcrossSubnets' ? [ringTunnel.device] : [])],
     hasNodePaths,
-    ...(facts.leavesFirewall === true ? { leavesFirewall: true } : { peers: firewalledPeers(facts) }),
+    // With `leavesFirewall`, the administrator admits our traffic, so we add no rules for the other directors.
+    ...(facts.leavesFirewallAlone === true ? { leavesFirewall: true } : { peers: firewalledPeers(facts) }),
     untrackedPeers: untrackedPeers(facts),
   };
 }
@@ -307,8 +314,8 @@ export function firewalledPeers({
 }
 
 /**
- * The directors whose messages bypass conntrack. There are none beside a firewall that our rules cannot override,
- * because it may accept only tracked packets.
+ * The directors whose messages bypass conntrack. The list is empty if the host has a firewall that our rules cannot
+ * override, because that firewall may accept only tracked packets.
  */
 function untrackedPeers({
   otherDirectors = [],

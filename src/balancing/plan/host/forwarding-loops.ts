@@ -1,5 +1,5 @@
 import type { IpAddress } from '#base';
-import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { RealServerContext } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
 import type { DesiredRealServer, VirtualServicePlan } from '../types.ts';
 
@@ -10,13 +10,13 @@ type Servers = readonly (readonly [string, DesiredRealServer])[];
  * server is a director of the same service, its IPVS schedules the packet again, perhaps to the first director, and the
  * packet loops until its hop limit expires.
  *
- * So at most one of these directors may balance. Where VRRP elects it, that is the master, and the backups serve what
- * they get themselves. Otherwise, each sends nothing to other directors. If the other directors are unknown, this
- * function only warns.
+ * So of the directors that are real servers too, at most one may send packets to the others. With VRRP, that is the
+ * master, and each backup uses only the server on its own host. Without a VRRP role, none of them sends packets to
+ * another director. If the other directors are unknown, this function only warns.
  */
-export function breakLoops(
+export function breakForwardingLoops(
   plan: VirtualServicePlan,
-  rules: RealServerRules,
+  rules: RealServerContext,
   rejections: RejectionList,
 ): void {
   const { ownAddresses, otherDirectors, failover } = rules;
@@ -28,7 +28,7 @@ export function breakLoops(
     if (localServers.length === 0) continue;
     const peers = directServers.filter(([, { key }]) => otherDirectors?.has(key.rip) === true);
     const vips = claims.map(({ vip }) => vip);
-    const role = findRole(localServers, vips, rules);
+    const role = findVrrpRole(localServers, vips, rules);
     // `servesPeers` notes that other directors send clients to this host's server. It is `Only` on a VRRP backup, which
     // gets no other clients.
     const servesPeers = role === 'Backup' ? 'Only' : 'Also';
@@ -38,8 +38,8 @@ export function breakLoops(
     // another address, its peers may be too, and then cannot be recognised.
     const usesUnlistedAddress =
       failover?.isFromFiles && !localServers.some(([, { key }]) => failover.directors.includes(key.rip));
-    const isUnknown = otherDirectors === undefined || usesUnlistedAddress === true;
-    mayLoop ||= isUnknown && directServers.length > 1 && (role === undefined || peers.length === 0);
+    const arePeersUnknown = otherDirectors === undefined || usesUnlistedAddress === true;
+    mayLoop ||= arePeersUnknown && directServers.length > 1 && (role === undefined || peers.length === 0);
     // The master uses only the directors from which it gets messages, because a silent one may still have the IPVS
     // table of a master.
     for (const [name, { key, config, lastResort }] of peers) {
@@ -48,8 +48,9 @@ export function breakLoops(
       if (role === undefined) removedPeers.add(key.rip);
       if (role === undefined && (config.weight > 0 || lastResort)) service.omitsPeers = true;
     }
-    // A VRRP backup uses only its own server. It keeps the others as standbys, so that they are checked for a takeover.
-    // A last resort among them gets clients only while no other server takes any.
+    // A VRRP backup uses only the server on its own host. The other servers stay as standbys, so that their health is
+    // known at a takeover. Some of them also become a last resort, which gets clients only while no other server takes
+    // any.
     for (const [name, server] of role === 'Backup' ? service.realServers : []) {
       const { key, config, isSorry } = server;
       const isLastResort = config.weight > 0 && !isSorry && otherDirectors?.has(key.rip) !== true;
@@ -76,15 +77,15 @@ export function breakLoops(
 }
 
 /**
- * Returns this director's VRRP role, provided that VRRP backups can act as real servers, for which they need the VIP on
- * `lo`. They are assumed to have it if this host does. In a cluster that address comes and goes with the server's pod,
- * so they are also assumed to have it while this host's pod takes no clients.
+ * Returns this director's VRRP role, if VRRP backups can act as real servers. For that, a backup needs the VIP on `lo`,
+ * and all backups are assumed to have it there if this host does. In a cluster, the VIP on `lo` comes and goes with the
+ * server's pod. So a master whose own pod takes no clients still assumes that the backups have it.
  * @returns undefined if the role does not decide, as for routed VIPs
  */
-function findRole(
+function findVrrpRole(
   localServers: Servers,
   vips: readonly IpAddress[],
-  rules: RealServerRules,
+  rules: RealServerContext,
 ): 'Master' | 'Backup' | undefined {
   const { vrrpRole: role, pools, hasCluster } = rules;
   if (role === undefined) return undefined;
@@ -97,13 +98,13 @@ function findRole(
 }
 
 /**
- * Whether another director sends clients to the server on this one. With VRRP, that is the master. With routed VIPs, it
- * is any director that is no real server itself.
+ * Whether another director sends clients to the real server on this host. With VRRP, the master does so while this host
+ * is a backup. With routed VIPs, every director does so that is not a real server itself.
  */
 function getsClientsOfPeers(
   directServers: Servers,
   vips: readonly IpAddress[],
-  rules: RealServerRules,
+  rules: RealServerContext,
 ): boolean {
   const { vrrpRole: role, pools, failover, ownAddresses } = rules;
   if (!vips.some((vip) => pools.isRouted(vip)))

@@ -28,8 +28,8 @@ type HostContext = Pick<PlanInput, 'addressPools' | 'facts'>;
 const lastInterceptions = cacheSlot<readonly DesiredInterception[]>(isEqualJson);
 
 /**
- * Returns the traffic of the intercepting services, which have networks instead of VIPs. The traffic of the directors,
- * their VIPs and the cluster is exempt.
+ * Returns the traffic to intercept for transparent caches. Their VirtualServices have destination networks instead of
+ * VIPs. The traffic of the directors, their VIPs and the cluster is exempt.
  */
 export function listInterceptions(
   { plans, poolNames }: Pick<AcceptedServices, 'plans' | 'poolNames'>,
@@ -41,19 +41,21 @@ export function listInterceptions(
   const vipsWithoutPool = flatten(caches.join(vipsOutsidePools, [plans, poolNames]));
   return caches.keep(
     lastInterceptions,
-    caches.memo(describeTraffic, intercepting, { addressPools, facts, vipsWithoutPool }),
+    caches.memo(computeInterceptions, intercepting, { addressPools, facts, vipsWithoutPool }),
   );
 }
 
 const ifIntercepting = (plan: VirtualServicePlan) => (isIntercepting(plan.resource.spec) ? plan : undefined);
 
-/** Selects the VIPs of a VirtualService if one of them is in no pool any more, and so is not exempt with a pool. */
+/**
+ * Selects the VIPs of a VirtualService if one of them has left all pools. Exempting the pools does not cover that VIP.
+ */
 const vipsOutsidePools = (
   plan: VirtualServicePlan | undefined,
   pools: readonly (string | undefined)[] | undefined,
 ) => (pools?.includes(undefined) === true ? plan?.vips : undefined);
 
-function describeTraffic(
+function computeInterceptions(
   intercepting: ReadonlyMap<string, VirtualServicePlan>,
   {
     addressPools: pools,
@@ -88,8 +90,8 @@ function describeTraffic(
           .toSorted((a, b) => compareText(a.protocol, b.protocol) || a.port - b.port),
         sources,
         destinations,
-        exemptSources: exemptionsIn(sources, ownNetworks),
-        exemptDestinations: exemptionsIn(destinations, exemptNetworks),
+        exemptSources: overlappingExemptions(sources, ownNetworks),
+        exemptDestinations: overlappingExemptions(destinations, exemptNetworks),
         whenUnavailable: spec.whenUnavailable ?? 'Route',
       };
     }),
@@ -101,7 +103,7 @@ function describeTraffic(
  * Returns the exempt networks that overlap `networks`. The others could match no packet, and each exemption costs a
  * rule.
  */
-export function exemptionsIn(networks: readonly Cidr[], exempt: readonly Cidr[]): readonly Cidr[] {
+export function overlappingExemptions(networks: readonly Cidr[], exempt: readonly Cidr[]): readonly Cidr[] {
   return mergeNetworks(exempt.filter((network) => overlapsNetworks(network, networks)));
 }
 

@@ -2,7 +2,7 @@ import { ipFamily, maskAddress, type Caches, type IpAddress } from '#base';
 import { serverNetworkBits, type NatReplyPorts } from '#host-network/pure';
 import { avoidsRefusingServers } from '../checks/refusal-policy.ts';
 import { hasOwnerFlag } from '../types.ts';
-import { spansOf, type ServicePair } from './service-pairs.ts';
+import { listClientPortSpans, type ServicePair } from './service-pairs.ts';
 
 /**
  * Returns, by network, the ports from which NAT real servers reply through the director. Each pair is a service as it
@@ -40,7 +40,7 @@ function listRefusalPorts(pair: ServicePair): Iterable<string> {
  */
 function listReplyPorts(pair: ServicePair): ReadonlySet<string> {
   const { desired, observed } = pair;
-  const spans = spansOf(pair);
+  const clientPorts = listClientPortSpans(pair);
   const replyPorts = new Set<string>();
   const ownObserved = observed !== undefined && hasOwnerFlag(observed.config) ? observed : undefined;
   for (const { key, config } of [
@@ -50,7 +50,7 @@ function listReplyPorts(pair: ServicePair): ReadonlySet<string> {
     if (config.forwarding !== 'NAT') continue;
     // Servers are grouped by /24 or /64, so that each network needs only one set of rules.
     const network = maskAddress(key.rip, serverNetworkBits[ipFamily(key.rip)]);
-    for (const { protocol, port, endPort } of spans)
+    for (const { protocol, port, endPort } of clientPorts)
       replyPorts.add(`${network} ${protocol} ${key.port || port} ${key.port || endPort}`);
   }
   return replyPorts;
@@ -67,6 +67,6 @@ function parseReplyPort(key: string): NatReplyPorts {
 }
 
 const networkOf = ({ network }: NatReplyPorts): string => network;
-// `Caches` keeps a result by its function, so each use needs its own.
+// `Caches` stores each result under the function that computes it, so the two collections cannot share a function.
 const networkOfRefusalPort = (port: NatReplyPorts): string => networkOf(port);
 const parseRefusalPort = (key: string): NatReplyPorts => parseReplyPort(key);

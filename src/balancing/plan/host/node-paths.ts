@@ -16,10 +16,10 @@ export function isOnLink(ip: IpAddress, { uplinks }: Pick<DirectorFacts, 'uplink
 }
 
 /**
- * Computes how this director reaches the pods on directors, including its own, without passing their IPVS again
- * (`deliverTo: Node`). Each director has a macvlan interface for that, whose MAC and IP addresses are its `path`. All
- * paths use the uplink that has this node's address. Returns undefined if this host is not a director or cannot create
- * the interfaces for them.
+ * Computes how this director reaches the pods on directors, including its own pods (`deliverTo: Node`). Those packets
+ * must not pass IPVS a second time. So each director has a macvlan interface for them, whose MAC and IP addresses are
+ * its `path`. All paths use the uplink that has this node's address. Returns undefined if this host is not a director
+ * or cannot create the interfaces for them.
  */
 export function computeNodePaths({
   cluster,

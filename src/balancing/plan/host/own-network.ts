@@ -1,5 +1,5 @@
 import { formatCidr, isInCidr, type Cidr, type IpAddress } from '#base';
-import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { RealServerContext } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
 import type { Uplink, VirtualServicePlan } from '../types.ts';
 
@@ -10,7 +10,7 @@ import type { Uplink, VirtualServicePlan } from '../types.ts';
  */
 export function warnOfSameSubnet(
   plan: VirtualServicePlan,
-  { ownAddresses }: Pick<RealServerRules, 'ownAddresses'>,
+  { ownAddresses }: Pick<RealServerContext, 'ownAddresses'>,
   uplinks: readonly Uplink[],
   rejections: RejectionList,
 ): void {
@@ -27,7 +27,8 @@ export function warnOfSameSubnet(
   if (ranges.length === 0 && vipSubnets.length === 0) return;
   for (const { service } of plan.services) {
     for (const { key, config } of service.realServers.values()) {
-      // A RealServer with `refuse` makes the director refuse clients, and its entry has the VIP as its address.
+      // Local servers are skipped. They include the entry of a RealServer with `refuse`, by which the director itself
+      // refuses clients, because its address is the VIP.
       const isLocal = ownAddresses.has(key.rip) || plan.vips.includes(key.rip);
       const clientNetwork = config.forwarding === 'NAT' && !isLocal ? findClientNetwork(key.rip) : undefined;
       if (clientNetwork === undefined) continue;

@@ -1,10 +1,10 @@
 import { ipFamily, isInCidr, parseCidr, type IpAddress, type Problem } from '#base';
 import { findUplink } from '#host-network/pure';
-import type { RealServerRules } from '../real-servers/server-maker.ts';
+import type { RealServerContext } from '../real-servers/server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
 import type { Uplink, VirtualServicePlan } from '../types.ts';
 
-type Rules = Pick<RealServerRules, 'pools' | 'ownAddresses' | 'failover'>;
+type ReturnPathContext = Pick<RealServerContext, 'pools' | 'ownAddresses' | 'failover'>;
 
 const linkLocal = parseCidr('fe80::/10');
 const otherMethods = 'sourceNAT: true, DR or TUN';
@@ -22,21 +22,21 @@ const podsNeedSourceNat: Problem = {
  */
 export function warnOfReturnPath(
   plan: VirtualServicePlan,
-  rules: Rules,
+  context: ReturnPathContext,
   uplinks: readonly Uplink[],
   rejections: RejectionList,
 ): void {
   const servers = plan.services
     .flatMap(({ service }) => [...service.realServers.values()])
-    .filter(({ key, config }) => config.forwarding === 'NAT' && !rules.ownAddresses.has(key.rip));
+    .filter(({ key, config }) => config.forwarding === 'NAT' && !context.ownAddresses.has(key.rip));
   const rips = servers.map(({ key }) => key.rip);
   // If another program moves a VIP between hosts, it may move a gateway address with it, so there is no warning.
-  const vips = plan.vips.filter((vip) => !rules.pools.isManagedElsewhere(vip));
+  const vips = plan.vips.filter((vip) => !context.pools.isManagedElsewhere(vip));
   if (rips.length === 0 || vips.length === 0) return;
   const finding =
-    findSeparateElection(vips, rules) ??
-    findGatewayProblem(vips, rips, rules, uplinks) ??
-    findOtherInstance(vips, rules);
+    findSeparateElection(vips, context) ??
+    findGatewayProblem(vips, rips, context, uplinks) ??
+    findSeparateVrrpInstance(vips, context);
   if (finding === undefined) return;
   const problem = servers.some(({ isPod }) => isPod) ? podsNeedSourceNat : finding;
   rejections.warn({ object: plan.owner, path: ['spec', 'forwarding'], ...problem });
@@ -44,17 +44,17 @@ export function warnOfReturnPath(
 
 /**
  * Finds a VIP whose pool has its own VRRP election, so that it can be on another director than the servers' gateway.
- * `placedBy` names the field of `announce.l2` that causes that election.
+ * `placementField` names the field of `announce.l2` that causes that election.
  */
-function findSeparateElection(vips: readonly IpAddress[], { pools }: Rules): Problem | undefined {
-  for (const { name, placedBy, addresses } of pools.list) {
+function findSeparateElection(vips: readonly IpAddress[], { pools }: ReturnPathContext): Problem | undefined {
+  for (const { name, placementField, addresses } of pools.list) {
     const vip = vips.find((ip) => addresses.has(ip));
-    if (placedBy === undefined || vip === undefined) continue;
+    if (placementField === undefined || vip === undefined) continue;
     return {
       reason: 'GatewayElsewhere',
       message:
-        `With announce.l2.${placedBy} in the AddressPool ${name}, ${vip} can be on another director than the real ` +
-        `servers' gateway, and NAT clients then get no response. Use ${otherMethods}, or a pool without ${placedBy}.`,
+        `With announce.l2.${placementField} in the AddressPool ${name}, ${vip} can be on another director than the real ` +
+        `servers' gateway, and NAT clients then get no response. Use ${otherMethods}, or a pool without ${placementField}.`,
     };
   }
   return undefined;
@@ -64,7 +64,10 @@ function findSeparateElection(vips: readonly IpAddress[], { pools }: Rules): Pro
  * Finds a VIP that is in another VRRP instance than the gateway addresses, so that the two can be on different
  * directors.
  */
-function findOtherInstance(vips: readonly IpAddress[], { failover }: Rules): Problem | undefined {
+function findSeparateVrrpInstance(
+  vips: readonly IpAddress[],
+  { failover }: ReturnPathContext,
+): Problem | undefined {
   const { instances = [], gatewayAddresses = [] } = failover ?? {};
   const instanceOf = (ip: IpAddress): number => instances.findIndex((addresses) => addresses.includes(ip));
   const withGateway = new Set(gatewayAddresses.map(instanceOf));
@@ -79,13 +82,13 @@ function findOtherInstance(vips: readonly IpAddress[], { failover }: Rules): Pro
 }
 
 /**
- * Finds a real server without a gateway address that fails over, or a routed VIP, whose clients arrive at every
- * director.
+ * Finds a real server that can use none of `failover.gatewayAddresses`, so that its gateway does not fail over. It also
+ * finds a routed VIP, whose clients arrive at every director and not only at the one with the gateway.
  */
 function findGatewayProblem(
   vips: readonly IpAddress[],
   rips: readonly IpAddress[],
-  { pools, failover }: Rules,
+  { pools, failover }: ReturnPathContext,
   uplinks: readonly Uplink[],
 ): Problem | undefined {
   if (failover === undefined) return undefined;

@@ -26,7 +26,7 @@ export function pairServices(
 }
 
 /** The ports that clients connect to. */
-export function spansOf({ desired, observed, markPorts = [] }: ServicePair): readonly PortSpan[] {
+export function listClientPortSpans({ desired, observed, markPorts = [] }: ServicePair): readonly PortSpan[] {
   const key = (desired ?? observed)?.key;
   if (key?.kind !== 'address') return markPorts;
   // Port 0 matches every port.

@@ -58,18 +58,18 @@ export function computeForwardingNeeds(
   };
 }
 
-type Flag = Exclude<keyof ForwardingNeeds, 'hashedVips'>;
+type NeedFlag = Exclude<keyof ForwardingNeeds, 'hashedVips'>;
 
 /**
  * Lists the flags that are set and the VIPs with the scheduler `mh`, so that `Caches.tally` can merge them over all
  * services.
  */
-export function listNeeds({ hashedVips, ...flags }: ForwardingNeeds): readonly (Flag | IpAddress)[] {
-  return [...(Object.keys(flags) as Flag[]).filter((name) => flags[name]), ...hashedVips];
+export function listNeeds({ hashedVips, ...flags }: ForwardingNeeds): readonly (NeedFlag | IpAddress)[] {
+  return [...(Object.keys(flags) as NeedFlag[]).filter((name) => flags[name]), ...hashedVips];
 }
 
 /** A set of the flags that any service has, and of all hashed VIPs. */
-export type AllNeeds = ReadonlyMap<Flag | IpAddress, unknown>;
+export type AllNeeds = ReadonlyMap<NeedFlag | IpAddress, unknown>;
 
 /** What all services together need from the host. */
 export function joinSysctlNeeds(
@@ -77,7 +77,7 @@ export function joinSysctlNeeds(
   bindings: readonly VipBinding[],
   facts: DirectorFacts,
 ): SysctlNeeds {
-  // Whether a routed VIP has the scheduler `mh`. `needs` has only such VIPs.
+  // Whether a routed VIP has the scheduler `mh`. The only VIPs in `needs` are those with that scheduler.
   const hasRoutedHash = bindings.some(({ vip, device }) => device === routedVipDevice && needs.has(vip));
   return {
     hasServices: needs.has('hasServices'),
@@ -122,10 +122,10 @@ function isRelayComplete({ failover, relay, uplinks }: DirectorFacts): boolean {
  * admits only tracked new connections (`AdmitsOnlyNew`), or if there is NAT and it drops INVALID packets, by iptables
  * (`DropsInvalid`) or nftables (`NativeDropsInvalid`).
  */
-function isConntrackDemanded(needs: AllNeeds, { stateRules = [] }: DirectorFacts): boolean {
-  if (stateRules.includes('AdmitsOnlyNew')) return true;
+function isConntrackDemanded(needs: AllNeeds, { conntrackStateRules = [] }: DirectorFacts): boolean {
+  if (conntrackStateRules.includes('AdmitsOnlyNew')) return true;
   return (
     (needs.has('hasIpv4Nat') || needs.has('hasIpv6Nat')) &&
-    (stateRules.includes('DropsInvalid') || stateRules.includes('NativeDropsInvalid'))
+    (conntrackStateRules.includes('DropsInvalid') || conntrackStateRules.includes('NativeDropsInvalid'))
   );
 }

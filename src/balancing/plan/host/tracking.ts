@@ -1,7 +1,7 @@
 /**
- * Chooses how conntrack treats DR and TUN ports. That is done by rules for each port, because `net.ipv4.vs.conntrack`
- * is one switch for the whole host, which NAT needs and which breaks DR. The host's firewall rules show which packets
- * must keep the state `NEW`.
+ * Chooses how conntrack treats DR and TUN ports. That takes rules for each port, because `net.ipv4.vs.conntrack` is one
+ * switch for the whole host: NAT needs it on, and that breaks DR. The host's firewall rules show which packets must
+ * keep the state `NEW`.
  */
 import type { DirectTracking } from '#host-network/pure';
 import type { DirectorFacts } from '../types.ts';
@@ -15,9 +15,9 @@ export interface TrackingChoice {
    */
   readonly directTracking: DirectTracking | undefined;
   /**
-   * The ports to which `directTracking` applies. If responses pass this host, their whole connection must be tracked.
-   * So `Remote` leaves out the ports for which this host is a server itself, and `None` leaves out all, because it may
-   * be the servers' gateway.
+   * The ports to which `directTracking` applies. A connection whose responses pass this host must be tracked in full,
+   * so its port is left out. `Remote` leaves out the ports for which this host is a server itself. `None` leaves out
+   * all ports, because this host may be the servers' gateway.
    */
   readonly ports: 'All' | 'Remote' | 'None';
 }
@@ -25,24 +25,24 @@ export interface TrackingChoice {
 const noRules: TrackingChoice = { directTracking: undefined, ports: 'None' };
 
 /**
- * `needs` has the features that any service uses, such as DR or SNAT. `stateRules` say how the host's firewalls use
+ * `needs` has the features that any service uses, such as DR or SNAT. `conntrackStateRules` say how the host's firewalls use
  * conntrack states: `TestsNew` matches the state NEW, `AdmitsOnlyNew` admits new connections but no untracked packets,
  * and `DropsInvalid` (iptables) and `NativeDropsInvalid` (nftables) drop INVALID packets. `denyingChains` are the
  * chains in which other programs deny or redirect packets.
  */
 export function chooseTracking(
   needs: AllNeeds,
-  { stateRules = [], denyingChains = [] }: DirectorFacts,
+  { conntrackStateRules = [], denyingChains = [] }: DirectorFacts,
 ): TrackingChoice {
   if (!needs.has('hasDirectRouting') && !needs.has('hasTunnel')) return noRules;
-  if (stateRules.includes('AdmitsOnlyNew')) return { directTracking: 'Requests', ports: 'All' };
-  const directTracking = stateRules.includes('TestsNew') ? 'Openings' : 'None';
+  if (conntrackStateRules.includes('AdmitsOnlyNew')) return { directTracking: 'Requests', ports: 'All' };
+  const directTracking = conntrackStateRules.includes('TestsNew') ? 'Openings' : 'None';
   const denies = (name: string): boolean => denyingChains.some((chain) => chain.endsWith(name));
   // If other programs have DNAT rules in PREROUTING, our packets bypass conntrack there (NOTRACK). Without rules of
   // their own, these ports would then have no state `NEW` at all.
-  if (stateRules.includes('DropsInvalid') || (denies('PREROUTING') && directTracking === 'Openings'))
+  if (conntrackStateRules.includes('DropsInvalid') || (denies('PREROUTING') && directTracking === 'Openings'))
     return { directTracking, ports: 'All' };
-  if (stateRules.includes('NativeDropsInvalid')) return { directTracking, ports: 'Remote' };
+  if (conntrackStateRules.includes('NativeDropsInvalid')) return { directTracking, ports: 'Remote' };
   if (!needs.has('hasSourceNat') || denyingChains.includes('IPv4 PREROUTING')) return noRules;
   return { directTracking, ports: denies('FORWARD') ? 'None' : 'Remote' };
 }

@@ -1,11 +1,12 @@
-/** The servers of a RealServer with `backup` are sorry servers. */
+/** A RealServer with `backup` provides sorry servers, which get clients only while too few regular servers are up. */
 import { objectRefOf, type RealServerResource } from '#api';
 import type { ObjectProblem, VirtualServicePlan } from '../types.ts';
 import type { RealServerEntry } from './server-maker.ts';
 
 /**
- * Turns an entry into that of a backup. Like a sorry server, it is drained (`Standby`) until it is needed, and has the
- * weight that it gets then.
+ * Turns the entry of a real server into that of a sorry server. Its `config` keeps the weight that it gets when it is
+ * needed. Until then, the `intent` Standby gives it weight 0. A server that would be only a last resort, such as one on
+ * a cordoned node, becomes an ordinary sorry server.
  */
 export function asBackup({ realServer, ...entry }: RealServerEntry): RealServerEntry {
   const intent =
@@ -25,6 +26,7 @@ export function warnOfSharedBackup(backup: RealServerResource, other: RealServer
   };
 }
 
+/** Warns that `panicThresholdPercent` keeps a backup RealServer from replacing the servers that fail. */
 export function warnOfPanicBesideBackup(
   { resource, owner }: VirtualServicePlan,
   served: readonly RealServerResource[],

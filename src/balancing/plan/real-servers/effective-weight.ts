@@ -6,7 +6,7 @@ import { meanEffectiveWeight } from '#weight';
  * Converts configured weights (0..1000) to the numbers that a scheduler needs in the kernel.
  *
  * All schedulers but `sh` get them unchanged: wrr and mh divide by the greatest common divisor themselves, wlc and sed
- * compare ratios, fo looks for the highest, ovf reads the weight as a connection limit. `effectiveWeightOf` converts
+ * compare ratios, fo looks for the highest, ovf reads the weight as a connection limit. `advisedToKernelWeight` converts
  * weights that follow the load.
  *
  * `sh` fills 256 buckets. Each server in turn gets as many buckets as its weight, until the table is full (ip_vs_sh.c,
@@ -25,7 +25,7 @@ export function toSchedulerWeights(scheduler: string, weights: readonly number[]
  * one burst (ip_vs_wrr.c goes through all weights from the highest down). Configured weights stay unchanged: the kernel
  * divides them by their greatest common divisor, and users choose their ratio.
  */
-export function effectiveWeightOf(scheduler: string, weight: number): number {
+export function advisedToKernelWeight(scheduler: string, weight: number): number {
   return weight === 0 ? 0 : Math.max(1, Math.round(weight / advisedWeightUnit(scheduler)));
 }
 
@@ -35,7 +35,7 @@ export function advisedWeightUnit(scheduler: string): number {
 }
 
 /** Whether the weight of one real server depends on those of the others. */
-export function areWeightsShared(scheduler: string): boolean {
+export function areWeightsInterdependent(scheduler: string): boolean {
   return schedulerTraits(scheduler)?.tableSize !== undefined;
 }
 

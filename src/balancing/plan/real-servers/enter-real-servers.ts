@@ -3,8 +3,8 @@ import { objectRefOf, type RealServerResource, type RealServerSliceResource } fr
 import { compareByAge } from '../age.ts';
 import type { ObjectProblem, ServicePlan, VirtualServicePlan } from '../types.ts';
 import { nameTargetPorts } from './nameless-ports.ts';
-import { joinRealServer, pathOf } from './real-server-join.ts';
-import type { RealServerEntry, RealServerRules } from './server-maker.ts';
+import { joinRealServer, fieldPathOfEndpoint } from './real-server-join.ts';
+import type { RealServerEntry, RealServerContext } from './server-maker.ts';
 import type { RejectionList } from '../rejections.ts';
 import { warnOfSharedBackup } from './backup-servers.ts';
 
@@ -36,7 +36,7 @@ interface Candidate {
 export function addRealServers(
   plan: VirtualServicePlan,
   { realServers, slices }: RealServerGroup,
-  rules: RealServerRules,
+  context: RealServerContext,
   rejections: RejectionList,
 ): readonly RealServerResource[] {
   const winnersByService = new Map<ServicePlan, Map<string, Candidate>>(
@@ -48,8 +48,8 @@ export function addRealServers(
     realServers.flatMap(({ metadata, spec }) => (spec.backup === true ? metadata.name : [])),
   );
   const slicesByIsBackup = Map.groupBy(slices, ({ spec }) => backups.has(spec.realServerName));
-  // A target port without a name is assigned to virtual ports here. That is done separately for backups and regular
-  // servers.
+  // `nameTargetPorts` assigns each target port without a name to virtual ports. That is done separately for backups and
+  // regular servers.
   const slicesOf = Map.groupBy(
     [...slicesByIsBackup.values()].flatMap((tier) => nameTargetPorts(plan, realServers, tier, rejections)),
     ({ spec }) => spec.realServerName,
@@ -60,19 +60,19 @@ export function addRealServers(
       resource,
       plan,
       slicesOf.get(resource.metadata.name) ?? [],
-      rules,
+      context,
     );
     problemsOf.set(resource, [...problems]);
     if (warning !== undefined) rejections.warn(warning);
     for (const entry of entries) {
       const winners = winnersByService.get(entry.service);
       const candidate = { entry, resource };
-      const holder = winners?.get(entry.key);
-      if (holder !== undefined && compareCandidates(holder, candidate) <= 0) {
+      const currentWinner = winners?.get(entry.key);
+      if (currentWinner !== undefined && compareCandidates(currentWinner, candidate) <= 0) {
         displaced.push(candidate);
         continue;
       }
-      if (holder !== undefined) displaced.push(holder);
+      if (currentWinner !== undefined) displaced.push(currentWinner);
       winners?.set(entry.key, candidate);
     }
   }
@@ -101,7 +101,7 @@ export function addRealServers(
     }
     problemsOf.get(resource)?.push({
       object: objectRefOf(resource),
-      path: pathOf(resource.spec, entry.realServer.key.rip),
+      path: fieldPathOfEndpoint(resource.spec, entry.realServer.key.rip),
       reason: 'Conflicted',
       message:
         `${entry.key} behind ${entry.service.key} already belongs to RealServer ${winner.resource.metadata.name}; ` +
@@ -117,15 +117,19 @@ export function addRealServers(
   );
   return realServers.filter((resource) => {
     const findings = problemsOf.get(resource) ?? [];
-    const isBadVersion = !rules.hasCluster && !realServersInUse.has(resource);
-    return reportProblems(resource, isBadVersion ? findings.map(asObjectProblem) : findings, rejections);
+    const rejectsWholeObject = !context.hasCluster && !realServersInUse.has(resource);
+    return reportProblems(
+      resource,
+      rejectsWholeObject ? findings.map(asObjectProblem) : findings,
+      rejections,
+    );
   });
 }
 
 /**
- * In a file, an object lists its own addresses. If all of them are rejected, the whole object is rejected, so that its
- * last accepted version stays in effect. In a cluster the addresses come from the controller, not from a version of the
- * object.
+ * Turns the problem of an endpoint into a problem of its whole RealServer. This is for a RealServer in a file whose
+ * addresses are all rejected, so that its last accepted version stays in effect. It does not apply in a cluster, where
+ * the addresses come from the controller and not from a version of the object.
  */
 function asObjectProblem({ endpoint: _all, ...finding }: ObjectProblem): ObjectProblem {
   return finding;

@@ -14,7 +14,7 @@ import { compareByAge } from '../age.ts';
 import type { RejectionList } from '../rejections.ts';
 import type { VirtualServicePlan } from '../types.ts';
 import type { RealServerGroup } from './enter-real-servers.ts';
-import { staticSlices } from './static-slices.ts';
+import { buildSlicesFromAddresses } from './static-slices.ts';
 import type { ServiceGroup } from './group-real-servers.ts';
 
 /** Each server has one entry in the kernel for each VIP and port. The limit is chosen for processes of 1 GiB. */
@@ -27,21 +27,21 @@ type Groups = ReadonlyMap<string, ServiceGroup>;
  * among namespaces, then among their VirtualServices. Only the largest VirtualServices lose servers, beginning with
  * their newest RealServers.
  * @param options.hasSlices whether a controller has resolved the endpoints
- * @param options.entriesBefore how many entries the kernel had when the process started. They stay allowed, because an
- * earlier release had no limit.
+ * @param options.entryCountAtStartup how many entries the kernel had when the process started. That many stay allowed,
+ * so that an upgrade from a release without the limit removes no server.
  */
 export function limitServerEntries(
   groups: Groups,
-  { hasSlices, entriesBefore }: { readonly hasSlices: boolean; readonly entriesBefore: number },
+  { hasSlices, entryCountAtStartup }: { readonly hasSlices: boolean; readonly entryCountAtStartup: number },
   rejections: RejectionList,
   caches: Caches,
 ): Groups {
-  if (caches.sum(upperBound, groups) <= maxServerEntries) return groups;
+  if (caches.sum(estimateMaxEntries, groups) <= maxServerEntries) return groups;
   const demandsByName = caches.map(demandOf, groups, { hasSlices });
   const total = caches.sum(countEntries, demandsByName);
   if (total <= maxServerEntries) return groups;
   const demands = [...demandsByName.values()];
-  const limit = Math.max(maxServerEntries, entriesBefore);
+  const limit = Math.max(maxServerEntries, entryCountAtStartup);
   const namespaces = [...Map.groupBy(demands, ({ plan }) => plan.owner.namespace).values()];
   const totals = namespaces.map((namespaceDemands) => sum(namespaceDemands.map(({ entries }) => entries)));
   const perNamespace = fairShare(totals, limit);
@@ -70,12 +70,12 @@ export function limitServerEntries(
   return withEdits(groups, limited);
 }
 
-const countEntries = ({ entries }: Demand): number => entries;
+const countEntries = ({ entries }: VirtualServiceDemand): number => entries;
 
 const remedy = 'use fewer VIPs, ports or servers, or portGrouping: Together.';
 
 /** A quick estimate of the entries, which saves nearly all directors the exact count. */
-function upperBound({ plan, realServers, slices }: ServiceGroup): number {
+function estimateMaxEntries({ plan, realServers, slices }: ServiceGroup): number {
   let servers = 0;
   for (const { spec } of realServers) servers += spec.addresses?.length ?? 1;
   for (const { spec } of slices) servers += spec.endpoints.length;
@@ -107,30 +107,32 @@ interface RealServerDemand {
 }
 
 /** The entries that one VirtualService needs. */
-interface Demand {
+interface VirtualServiceDemand {
   readonly plan: VirtualServicePlan;
   readonly members: readonly RealServerDemand[];
   readonly entries: number;
   /**
-   * The last result of `cutGroup`, which must keep its identity to be cached. `count` is the number of RealServers and
-   * endpoints that it has kept.
+   * The last result of `cutGroup`. It is reused while `count`, the number of RealServers and endpoints that fit, stays
+   * the same, because later steps cache by the identity of `group`.
    */
-  cut?: { readonly count: number; readonly group: ServiceGroup };
+  lastCut?: { readonly count: number; readonly group: ServiceGroup };
 }
 
 function demandOf(
   { plan, ...group }: ServiceGroup,
   _name: string,
   { hasSlices }: { readonly hasSlices: boolean },
-): Demand {
+): VirtualServiceDemand {
   const groupWithSlices = hasSlices
     ? group
-    : { ...group, slices: staticSlices(group.realServers, plan.resource.spec) };
-  const members = membersOf(plan, groupWithSlices).toSorted((a, b) => compareByAge(a.resource, b.resource));
+    : { ...group, slices: buildSlicesFromAddresses(group.realServers, plan.resource.spec) };
+  const members = listRealServerDemands(plan, groupWithSlices).toSorted((a, b) =>
+    compareByAge(a.resource, b.resource),
+  );
   return { plan, members, entries: sum(members.map(({ entries }) => entries)) };
 }
 
-function membersOf(
+function listRealServerDemands(
   { services, resource: virtualService }: VirtualServicePlan,
   group: RealServerGroup,
 ): readonly RealServerDemand[] {
@@ -151,10 +153,11 @@ function membersOf(
     const countServices = (family: IpFamily) => counts.get(`${family} ${virtualServiceRef?.port ?? ''}`) ?? 0;
     const allServices = countServices('IPv4') + countServices('IPv6');
     // Under TUN, servers of one family join the services of both.
-    const joinsAll =
+    const servesBothFamilies =
       (forwarding ?? virtualService.spec.forwarding).method === 'TUN' &&
       new Set(addresses.map(ipFamily)).size === 1;
-    const entriesOf = (address: IpAddress) => (joinsAll ? allServices : countServices(ipFamily(address)));
+    const entriesOf = (address: IpAddress) =>
+      servesBothFamilies ? allServices : countServices(ipFamily(address));
     return {
       resource,
       slices,
@@ -167,7 +170,7 @@ function membersOf(
 
 /** Keeps the oldest RealServers and endpoints that fit into `share` entries, and rejects the others. */
 function cutGroup(
-  demand: Demand,
+  demand: VirtualServiceDemand,
   {
     share,
     cause,
@@ -196,14 +199,16 @@ function cutGroup(
         ? 'It is not served'
         : `Only ${fittingCount} of its ${addresses.length} servers are served`;
     // Without a cluster, the error names no endpoint, so that the whole object falls back to its last accepted version.
-    // Slices have no such version, so there only the excess endpoints are rejected.
+    // A cluster's slices have no such version. There the error names the first endpoint that does not fit, and the
+    // endpoints before it stay in use.
     const endpoint = hasSlices && fittingCount > 0 ? addresses[fittingCount] : undefined;
     const finding = { object: objectRefOf(resource), path: ['spec'], reason: 'TooManyEntries' } as const;
     rejections.reject({ ...finding, message: `${served}: ${cause}`, ...(endpoint && { endpoint }) });
   }
   const count = realServers.length + sum(slices.map(({ spec }) => spec.endpoints.length));
-  if (demand.cut?.count !== count) demand.cut = { count, group: { plan: demand.plan, realServers, slices } };
-  return demand.cut.group;
+  if (demand.lastCut?.count !== count)
+    demand.lastCut = { count, group: { plan: demand.plan, realServers, slices } };
+  return demand.lastCut.group;
 }
 
 function firstEndpoints(

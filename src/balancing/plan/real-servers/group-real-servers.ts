@@ -19,7 +19,7 @@ export interface ServiceGroup extends RealServerGroup {
 export interface RealServerGroups {
   readonly groups: ReadonlyMap<string, ServiceGroup>;
   /** The errors of RealServers that have no VirtualService. */
-  readonly unmatched: ReadonlyMap<string, readonly Rejection[]>;
+  readonly orphanRejections: ReadonlyMap<string, readonly Rejection[]>;
 }
 
 /**
@@ -47,7 +47,9 @@ export function groupRealServers(
   ]);
   return {
     groups: caches.join(withPlan, [plans, caches.join(withSlices, [servers, slices])]),
-    unmatched: caches.join(rejectOrphans, [orphans, virtualServices], { unreadable: unreadableServices }),
+    orphanRejections: caches.join(rejectOrphans, [orphans, virtualServices], {
+      unreadable: unreadableServices,
+    }),
   };
 }
 
@@ -63,8 +65,8 @@ function sortServers(
   { order }: { readonly order: PlanInput['serverOrder'] },
   last: Servers,
 ): Servers {
-  const placeOf = ({ metadata }: RealServerResource): number => order?.get(objectKey(metadata)) ?? 0;
-  const sorted = servers.length === 1 ? servers : servers.toSorted((a, b) => placeOf(a) - placeOf(b));
+  const positionOf = ({ metadata }: RealServerResource): number => order?.get(objectKey(metadata)) ?? 0;
+  const sorted = servers.length === 1 ? servers : servers.toSorted((a, b) => positionOf(a) - positionOf(b));
   return isSameList(last, sorted) ? last : sorted;
 }
 

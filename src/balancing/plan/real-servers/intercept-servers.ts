@@ -6,7 +6,7 @@ import {
   type VirtualServiceSpec,
 } from '#api';
 import type { IpAddress, Problem } from '#base';
-import type { RealServerRules } from './server-maker.ts';
+import type { RealServerContext } from './server-maker.ts';
 import type { ObjectProblem } from '../types.ts';
 
 const reason = 'InterceptMismatch';
@@ -42,7 +42,7 @@ export function rejectInterceptSettings(
 export function rejectInterceptServer(
   service: VirtualServiceSpec,
   ip: IpAddress,
-  { ownAddresses, otherDirectors }: Pick<RealServerRules, 'ownAddresses' | 'otherDirectors'>,
+  { ownAddresses, otherDirectors }: Pick<RealServerContext, 'ownAddresses' | 'otherDirectors'>,
 ): Problem | undefined {
   if (!isIntercepting(service) || !(ownAddresses.has(ip) || otherDirectors?.has(ip) === true))
     return undefined;
@@ -55,7 +55,7 @@ export function rejectInterceptServer(
 /** Applies the two rules above to the VirtualService's own settings and to its sorry server. */
 export function rejectInterceptingService(
   resource: VirtualServiceResource,
-  rules: Pick<RealServerRules, 'ownAddresses' | 'otherDirectors'>,
+  rules: Pick<RealServerContext, 'ownAddresses' | 'otherDirectors'>,
 ): ObjectProblem | undefined {
   const { spec } = resource;
   const object = objectRefOf(resource);

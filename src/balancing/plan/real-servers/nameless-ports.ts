@@ -7,8 +7,9 @@ import { isGatewayServer } from './generated-server.ts';
 /**
  * Assigns nameless target ports to virtual ports. A target port needs no name while the VirtualService has one port,
  * and adding a second port must not take the servers from the first. So a nameless target port serves the port that was
- * once the only one (`originalPort`), and every port that has no other servers, where it can harm no client. If there
- * is no such port, as on a new host, it serves the virtual ports that other RealServers map to the same target port.
+ * once the only one (`originalPort`). It also serves every port that has no other servers, because that can harm no
+ * client. If neither exists, as on a new host, it serves the virtual ports that other RealServers map to the same
+ * target port.
  */
 export function nameTargetPorts(
   { resource: { spec }, owner, originalPort }: VirtualServicePlan,

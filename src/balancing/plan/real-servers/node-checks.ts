@@ -7,18 +7,18 @@ import type { JoinContext } from './server-maker.ts';
 const nodePorts = { first: 30_000, last: 32_767 };
 
 /**
- * Whether the health check of a RealServer may probe the node of an endpoint. A tenant owns its pods but not their
- * node, so it may probe only the `healthCheckNodePort` of its Service (`nodeHealthPort`), or a node that a pool allows
- * it as a real server.
+ * Whether the health check of a RealServer may probe the node of an endpoint. A tenant owns its pods, but not their
+ * node. So it may probe only the `healthCheckNodePort` of its Service (`nodeHealthPort`), unless an AddressPool allows
+ * the tenant to use that node as a real server.
  */
 export function mayProbeNode(
   { nodeHealthPort }: Endpoint,
   node: IpAddress,
-  { healthCheck: check, resource, rules }: JoinContext,
+  { healthCheck: check, resource, hostContext }: JoinContext,
 ): boolean {
   if (check === undefined || check.none !== undefined || check.icmp !== undefined) return true;
   if (check.through === 'virtualService') return true;
-  if (rules.pools.realServerSet(resource.metadata.namespace).has(node)) return true;
+  if (hostContext.pools.realServerSet(resource.metadata.namespace).has(node)) return true;
   const { port } = check;
   if (port === undefined) return false;
   // A slice has no `nodeHealthPort` if its RealServer selects pods, or if an earlier release wrote it. A probe without

@@ -12,7 +12,7 @@ export function isDeliveredToNodes({ forwarding }: Pick<VirtualServiceSpec, 'for
   return forwarding.deliverTo === 'Node';
 }
 
-interface NodeRules {
+interface NodeLookup {
   readonly nodes: ClusterFacts['nodes'];
   /** For each director, the addresses at which its pods are reached without passing its IPVS again. */
   readonly nodePaths: NodePaths | undefined;
@@ -31,10 +31,10 @@ export interface EndpointTarget {
 }
 
 /** Returns where a director reaches the node of an endpoint, or why it cannot. */
-export function findNode(
+export function findNodeTarget(
   { address, nodeName = '' }: Endpoint,
   method: ForwardingMethod,
-  { nodes = {}, nodePaths, isOnLink, ownAddresses }: NodeRules,
+  { nodes = {}, nodePaths, isOnLink, ownAddresses }: NodeLookup,
 ): EndpointTarget | Pick<Rejection, 'reason' | 'message'> {
   const reject = (reason: Reason, message: string) => ({ reason, message: `${address} ${message}` });
   const node = Object.hasOwn(nodes, nodeName) ? nodes[nodeName] : undefined;
@@ -53,7 +53,8 @@ export function findNode(
   if (host === undefined)
     return reject('NodeAddressMissing', `is on node ${nodeName}, which has no internal ${family} address.`);
   const isOwn = ownAddresses.has(host);
-  // A node has a `path` if it is a director. This finds the same path among those that this director can use.
+  // Only a director's node has a `path`: a macvlan interface through which its pods are reached. This looks it up among
+  // the paths that this director can use.
   const path = nodePaths?.nodes.find(({ hardwareAddress }) => hardwareAddress === node.path?.hardwareAddress);
   const rip = path?.addresses.find((each) => ipFamily(each) === family);
   if (rip !== undefined && (isOwn || method === 'DR')) return { rip, host, isDirect: true };
@@ -96,7 +97,7 @@ export function mergeNodeEndpoints(endpoints: readonly DesiredRealServer[]): Des
       drainDeadlineMs: undefined,
       lastResort: undefined,
       configuredWeight: serving.reduce((sum, { configuredWeight }) => sum + configuredWeight, 0),
-      members: serving.length,
+      endpointCount: serving.length,
     };
   }
   // No endpoint serves. `lastResort` is the config with which an endpoint serves anyway while no other server does.
@@ -105,11 +106,12 @@ export function mergeNodeEndpoints(endpoints: readonly DesiredRealServer[]): Des
   const deadlineMs = Math.max(...deadlines);
   return {
     ...first,
-    // The node stays for as long as any of its pods does.
+    // The node stays for as long as any of its pods does. If one has no deadline, the node is drained without one
+    // (`Standby`).
     ...(first.intent === 'Terminating' && deadlineMs === Infinity && { intent: 'Standby' }),
     drainDeadlineMs: deadlineMs === Infinity ? undefined : deadlineMs,
     lastResort: lastResorts.length === 0 ? undefined : sumConfigs(lastResorts),
-    members: endpoints.length,
+    endpointCount: endpoints.length,
     // The node's health port would report that it has no ready pod, so its last resorts would never serve.
     check: undefined,
   };

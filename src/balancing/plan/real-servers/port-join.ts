@@ -8,7 +8,7 @@ export interface MatchedPort {
   readonly port: number;
 }
 
-/** The matched ports of a RealServer, or why they are rejected (`refused`). */
+/** Either the matched ports of a RealServer (`matchedPorts`), or why they are rejected (`refused`). */
 export type PortMatch =
   | { readonly kind: 'joined'; readonly ports: readonly MatchedPort[] }
   | { readonly kind: 'refused'; readonly problem: FieldProblem };
@@ -28,13 +28,13 @@ export function matchServerPorts(
   if (ports.length === 0) {
     return { kind: 'joined', ports: virtualPorts.map((virtual) => ({ virtual, port: virtual.port })) };
   }
-  const joined: MatchedPort[] = [];
+  const matchedPorts: MatchedPort[] = [];
   for (const [index, { name, port }] of ports.entries()) {
     const virtual = findVirtualPort(name, virtualPorts);
     if (virtual === undefined)
       return rejectPort(index, 'name', 'PortNotFound', portNotFoundMessage(name, virtualPorts));
     if (method === 'Node') {
-      joined.push({ virtual, port: virtual.port });
+      matchedPorts.push({ virtual, port: virtual.port });
       continue;
     }
     if (method !== 'NAT' && port !== virtual.port) {
@@ -56,33 +56,33 @@ export function matchServerPorts(
         `${port} differs from ${virtual.port}, where the range ${virtual.port}-${virtual.endPort} begins; ranges keep their ports.`,
       );
     }
-    joined.push({ virtual, port });
+    matchedPorts.push({ virtual, port });
   }
-  return { kind: 'joined', ports: joined };
+  return { kind: 'joined', ports: matchedPorts };
 }
 
 /**
- * The real-server port of a service that groups all virtual ports (a mark service). The kernel has a single port per
- * real server there; 0 keeps the port of the packet.
+ * Returns the port of the real server for a firewall-mark service, which groups all virtual ports. The kernel has a
+ * single port for each real server of such a service, and 0 keeps the port of the packet.
  */
 export function findMarkServicePort(
-  joined: readonly MatchedPort[],
+  matchedPorts: readonly MatchedPort[],
   virtualPorts: readonly VirtualPort[],
 ): { readonly port: number } | { readonly problem: FieldProblem } {
-  const missing = virtualPorts.find((virtual) => !joined.some((join) => join.virtual === virtual));
+  const missing = virtualPorts.find((virtual) => !matchedPorts.some((join) => join.virtual === virtual));
   if (missing !== undefined) {
     const message =
       `The list lacks ${describe(missing)}; with portGrouping Together every real server serves every port. ` +
       'Add it, or leave ports out.';
     return { problem: { path: ['spec', 'ports'], reason: 'PortMissing', message } };
   }
-  if (joined.every(({ virtual, port }) => virtual.port === port)) return { port: 0 };
-  const ports = new Set(joined.map(({ port }) => port));
+  if (matchedPorts.every(({ virtual, port }) => virtual.port === port)) return { port: 0 };
+  const ports = new Set(matchedPorts.map(({ port }) => port));
   const [onlyPort] = ports;
   if (
     ports.size === 1 &&
     onlyPort !== undefined &&
-    joined.every(({ virtual }) => virtual.endPort === undefined)
+    matchedPorts.every(({ virtual }) => virtual.endPort === undefined)
   ) {
     return { port: onlyPort };
   }

@@ -9,25 +9,30 @@ import {
   type RealServerSpec,
 } from '#api';
 import { formatRealServerKey } from '#ipvs/pure';
-import { realServerNeedsCluster } from '../needs-cluster.ts';
+import { rejectStandalonePods } from '../needs-cluster.ts';
 import { isGatewayServer } from './generated-server.ts';
 import { mayProbeNode, warnOfNodeCheck } from './node-checks.ts';
-import { findNode, isDeliveredToNodes, mergeNodeEndpoints, type EndpointTarget } from './node-delivery.ts';
+import {
+  findNodeTarget,
+  isDeliveredToNodes,
+  mergeNodeEndpoints,
+  type EndpointTarget,
+} from './node-delivery.ts';
 import { matchServerPorts, findMarkServicePort, portNotFoundMessage, type MatchedPort } from './port-join.ts';
-import { checkMessage, checkProblemOnHost } from '../checks/server-check.ts';
+import { formatCheckProblem, findCheckProblemOnHost } from '../checks/server-check.ts';
 import { validateRefusingServer, refusingEntries } from './refusing-server.ts';
 import {
-  ServerMaker,
+  RealServerBuilder,
   servedPorts,
   type JoinContext,
   type RealServerEntry,
-  type RealServerRules,
+  type RealServerContext,
 } from './server-maker.ts';
 import { describeServerRejection, rejectServer } from './server-policy.ts';
 import { findLocalNode, findLoop, rejectEndpointOnNode } from './servers-on-node.ts';
 import type { ObjectProblem, VirtualServicePlan } from '../types.ts';
 import { rejectInterceptServer, rejectInterceptSettings } from './intercept-servers.ts';
-import { staticPorts } from './static-slices.ts';
+import { targetPortsWithoutPod } from './static-slices.ts';
 import { asBackup } from './backup-servers.ts';
 
 /** The entries that a RealServer object adds to kernel services, and the parts of it that are rejected. */
@@ -50,33 +55,34 @@ export function joinRealServer(
   resource: RealServerResource,
   virtualService: VirtualServicePlan,
   slices: readonly RealServerSliceResource[],
-  rules: RealServerRules,
+  hostContext: RealServerContext,
 ): RealServerJoin {
   const context: JoinContext = {
     resource,
     owner: objectRefOf(resource),
     virtualService,
     method: resource.spec.forwarding?.method ?? virtualService.resource.spec.forwarding.method,
-    isToNodes: isDeliveredToNodes(virtualService.resource.spec),
-    localNode: findLocalNode(virtualService, rules),
+    deliversToNodes: isDeliveredToNodes(virtualService.resource.spec),
+    localNode: findLocalNode(virtualService, hostContext),
     healthCheck: resource.spec.healthCheck ?? virtualService.resource.spec.healthCheck,
-    rules,
+    hostContext,
   };
   const interceptProblem = rejectInterceptSettings(virtualService.resource.spec, resource.spec);
   const rejection =
     (interceptProblem && { object: context.owner, path: ['spec'], ...interceptProblem }) ??
-    (rules.hasCluster ? undefined : realServerNeedsCluster(resource)) ??
+    (hostContext.hasCluster ? undefined : rejectStandalonePods(resource)) ??
     rejectVirtualPort(context) ??
     rejectNamedPort(context) ??
     // A RealServer with `refuse` has no servers, and makes the director refuse a share of the clients.
     (resource.spec.refuse === undefined
-      ? (rejectOwnCheck(context) ?? rejectThroughNat(context))
+      ? (rejectOwnHealthCheck(context) ?? rejectNatVipCheck(context))
       : validateRefusingServer(context));
-  // A service on a node's address uses only the pods of that node. The other pods are no fault of a director, so only
-  // the controller reports them. Port errors of a Gateway's generated RealServers are transient, and are not reported.
+  // A service on a node's address uses only the pods of that node. Pods on other nodes are no fault of a director, so
+  // only the controller reports them (it has no `nodeName`). Port errors of a Gateway's generated RealServers are
+  // transient, and are not reported.
   const isReported = ({ reason }: ObjectProblem): boolean =>
     reason === 'PodOnOtherNode'
-      ? rules.nodeName === undefined
+      ? hostContext.nodeName === undefined
       : reason !== 'PortNotFound' || !isGatewayServer(resource);
   if (rejection !== undefined) return { entries: [], problems: [rejection].filter(isReported) };
   if (resource.spec.refuse !== undefined) return { entries: refusingEntries(context), problems: [] };
@@ -88,7 +94,7 @@ export function joinRealServer(
     if (admission.admitted !== undefined) admitted.push(admission.admitted);
   }
   const isNodeCheckForbidden =
-    context.isToNodes &&
+    context.deliversToNodes &&
     admitted.some(({ endpoints }) =>
       endpoints.some(({ endpoint, host }) => !mayProbeNode(endpoint, host, context)),
     );
@@ -132,8 +138,11 @@ interface EndpointWithDestination extends EndpointTarget {
 interface AdmittedSlice {
   readonly slice: RealServerSliceResource;
   readonly ports: readonly MatchedPort[];
-  /** The port in a mark service, where 0 keeps every virtual port. Undefined if each port has its own service. */
-  readonly togetherPort: number | undefined;
+  /**
+   * With `portGrouping: Together`, one IPVS service with a firewall mark serves all ports. This is the port of the real
+   * servers in that service, where 0 keeps the port that the client chose. Undefined if each port has its own service.
+   */
+  readonly markServicePort: number | undefined;
   readonly endpoints: readonly EndpointWithDestination[];
 }
 
@@ -145,7 +154,7 @@ function admitSlice(
   slice: RealServerSliceResource,
   context: JoinContext,
 ): { readonly admitted: AdmittedSlice | undefined; readonly problems: readonly ObjectProblem[] } {
-  const { resource, owner, virtualService, method, isToNodes } = context;
+  const { resource, owner, virtualService, method, deliversToNodes } = context;
   const virtualPorts = servedPorts(context);
   const problems: ObjectProblem[] = [];
   const endpoints: EndpointWithDestination[] = [];
@@ -154,13 +163,15 @@ function admitSlice(
     const destination =
       validateEndpoint(endpoint, context) ??
       rejectEndpointOnNode(endpoint, context) ??
-      rejectInterceptServer(virtualService.resource.spec, address, context.rules) ??
-      (isToNodes ? findNode(endpoint, method, context.rules) : { rip: address, host: address });
+      rejectInterceptServer(virtualService.resource.spec, address, context.hostContext) ??
+      (deliversToNodes
+        ? findNodeTarget(endpoint, method, context.hostContext)
+        : { rip: address, host: address });
     if ('rip' in destination) endpoints.push({ endpoint, ...destination });
     else
       problems.push({
         object: owner,
-        path: pathOf(resource.spec, address),
+        path: fieldPathOfEndpoint(resource.spec, address),
         endpoint: address,
         ...destination,
       });
@@ -170,7 +181,7 @@ function admitSlice(
     problems: [...problems, { object: owner, path, reason, message }],
   });
   const interceptsNetworks = isIntercepting(virtualService.resource.spec);
-  const join = matchServerPorts(slice.spec.ports, virtualPorts, isToNodes ? 'Node' : method, {
+  const join = matchServerPorts(slice.spec.ports, virtualPorts, deliversToNodes ? 'Node' : method, {
     isIntercepting: interceptsNetworks,
   });
   if (join.kind === 'refused') return reject(join.problem);
@@ -178,42 +189,50 @@ function admitSlice(
   const isTogether = virtualService.resource.spec.portGrouping === 'Together';
   const together = isTogether ? findMarkServicePort(ports, virtualPorts) : undefined;
   if (together !== undefined && 'problem' in together) return reject(together.problem);
-  const togetherPort = together?.port;
+  const markServicePort = together?.port;
 
   const allowedEndpoints = endpoints.filter(({ endpoint: { address }, host }) => {
     const problem =
       // With `deliverTo: Node`, the ports need no check: a node does not have the VIP, so its own programs get none of
       // these packets.
-      (isToNodes ? undefined : validateServerPorts(host, ports, togetherPort, context)) ??
+      (deliversToNodes ? undefined : validateServerPorts(host, ports, markServicePort, context)) ??
       validateHealthCheckPort(host, context);
     if (problem !== undefined)
       problems.push({ object: owner, endpoint: address, reason: 'ControlPort', ...problem });
     return problem === undefined;
   });
-  return { admitted: { slice, ports, togetherPort, endpoints: allowedEndpoints }, problems };
+  return { admitted: { slice, ports, markServicePort, endpoints: allowedEndpoints }, problems };
 }
 
 /** The field of the RealServer that led to an endpoint. */
-export function pathOf({ addresses, podSelector }: RealServerSpec, address: IpAddress): FieldPath {
+export function fieldPathOfEndpoint(
+  { addresses, podSelector }: RealServerSpec,
+  address: IpAddress,
+): FieldPath {
   if (addresses === undefined) return ['spec', podSelector === undefined ? 'serviceRef' : 'podSelector'];
   const index = addresses.indexOf(address);
   return index < 0 ? ['spec', 'addresses'] : ['spec', 'addresses', index];
 }
 
 /** Rejects an invalid check in the RealServer itself. An inherited check is validated with the VirtualService. */
-function rejectOwnCheck({ resource, owner, rules }: JoinContext): ObjectProblem | undefined {
+function rejectOwnHealthCheck({ resource, owner, hostContext }: JoinContext): ObjectProblem | undefined {
   const { healthCheck } = resource.spec;
-  const problem = healthCheck === undefined ? undefined : checkProblemOnHost(healthCheck, rules);
+  const problem = healthCheck === undefined ? undefined : findCheckProblemOnHost(healthCheck, hostContext);
   if (problem === undefined) return undefined;
   const path = ['spec', 'healthCheck', ...problem.path];
-  return { object: owner, path, reason: 'HealthCheckInvalid', message: checkMessage(path, problem.message) };
+  return {
+    object: owner,
+    path,
+    reason: 'HealthCheckInvalid',
+    message: formatCheckProblem(path, problem.message),
+  };
 }
 
 /**
  * Rejects a check through the VIP for NAT servers. Under NAT a real server never sees the VIP, so such a probe would
  * test nothing more.
  */
-function rejectThroughNat({
+function rejectNatVipCheck({
   resource,
   owner,
   method,
@@ -239,7 +258,7 @@ function rejectThroughNat({
  */
 function validateHealthCheckPort(
   ip: IpAddress,
-  { resource, healthCheck, virtualService, rules: { policy, pools } }: JoinContext,
+  { resource, healthCheck, virtualService, hostContext: { policy, pools } }: JoinContext,
 ): Pick<ObjectProblem, 'path' | 'message'> | undefined {
   const port = healthCheck?.port;
   const allowedControlPorts = pools.allowedControlPorts(resource.metadata.namespace, ip);
@@ -259,8 +278,10 @@ function validateEndpoint(
   { address: ip, podUID }: Endpoint,
   context: JoinContext,
 ): Pick<ObjectProblem, 'reason' | 'message'> | undefined {
-  const { resource, virtualService, method, isToNodes } = context;
-  const rules = isOnOwnVip(ip, context) ? { ...context.rules, vips: new Set<IpAddress>() } : context.rules;
+  const { resource, virtualService, method, deliversToNodes } = context;
+  const rules = isOnOwnVip(ip, context)
+    ? { ...context.hostContext, vips: new Set<IpAddress>() }
+    : context.hostContext;
   const { namespace } = resource.metadata;
   // The ports are checked later, once they are matched with the virtual ports.
   const rejection = rejectServer({ address: ip, namespace, isPod: podUID !== undefined, ports: [] }, rules);
@@ -268,7 +289,7 @@ function validateEndpoint(
     return { reason: rejection.reason, message: describeServerRejection(ip, rejection, 'real server') };
   const family = ipFamily(ip);
   if (
-    (method === 'TUN' && !isToNodes) ||
+    (method === 'TUN' && !deliversToNodes) ||
     virtualService.services.some((service) => service.family === family)
   )
     return undefined;
@@ -276,32 +297,35 @@ function validateEndpoint(
     reason: 'AddressFamilyMismatch',
     message:
       `${ip} is ${family} and VirtualService ${virtualService.owner.name} has no ${family} address; ` +
-      (isToNodes
+      (deliversToNodes
         ? 'a node delivers packets only to pods of the same family.'
         : `${method} cannot cross families, only TUN can.`),
   };
 }
 
-/** Whether a server is a program of the director that listens on another port of the VIP. That is no loop. */
-function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, rules }: JoinContext): boolean {
-  if (rules.hasCluster || method !== 'NAT' || !virtualService.vips.includes(ip)) return false;
-  const { ports: virtual } = virtualService.resource.spec;
+/**
+ * Whether a server is a program on the director's host that listens on another port of the VIP. Packets to such a
+ * server cannot loop, so its address may be a VIP.
+ */
+function isOnOwnVip(ip: IpAddress, { resource, virtualService, method, hostContext }: JoinContext): boolean {
+  if (hostContext.hasCluster || method !== 'NAT' || !virtualService.vips.includes(ip)) return false;
+  const { ports: virtualPorts } = virtualService.resource.spec;
   const isVirtual = (targetPort: number): boolean =>
-    virtual.some(({ port, endPort = port }) => port <= targetPort && targetPort <= endPort);
-  const ports = staticPorts(resource.spec, virtualService.resource.spec);
+    virtualPorts.some(({ port, endPort = port }) => port <= targetPort && targetPort <= endPort);
+  const ports = targetPortsWithoutPod(resource.spec, virtualService.resource.spec);
   return ports.length > 0 && ports.every(({ port }) => !isVirtual(port));
 }
 
 function validateServerPorts(
   ip: IpAddress,
   ports: readonly MatchedPort[],
-  togetherPort: number | undefined,
-  { resource, virtualService, method, rules }: JoinContext,
+  markServicePort: number | undefined,
+  { resource, virtualService, method, hostContext }: JoinContext,
 ): Pick<ObjectProblem, 'path' | 'reason' | 'message'> | undefined {
-  const { policy, pools } = rules;
+  const { policy, pools } = hostContext;
   const allowedControlPorts = pools.allowedControlPorts(resource.metadata.namespace, ip);
   for (const { virtual, port } of ports) {
-    const first = togetherPort === undefined || togetherPort === 0 ? port : togetherPort;
+    const first = markServicePort === undefined || markServicePort === 0 ? port : markServicePort;
     const length = (virtual.endPort ?? virtual.port) - virtual.port;
     const rejection = policy.checkRealServerPort(
       ip,
@@ -314,7 +338,7 @@ function validateServerPorts(
       const message = `${ip} ${rejection.why}; it cannot be served through a virtual address, unless an AddressPool lists it in allowedControlPorts.`;
       return { path: ['spec', 'ports'], reason: 'ControlPort', message };
     }
-    const loop = method === 'NAT' ? findLoop({ rip: ip, port: first }, virtual, rules) : undefined;
+    const loop = method === 'NAT' ? findLoop({ rip: ip, port: first }, virtual, hostContext) : undefined;
     if (loop !== undefined) return { path: ['spec', 'ports'], reason: 'AddressIsVirtual', message: loop };
   }
   return undefined;
@@ -322,16 +346,16 @@ function validateServerPorts(
 
 /** Builds an entry for each admitted endpoint in each kernel service that it serves. */
 function buildEntries(admitted: readonly AdmittedSlice[], context: JoinContext): readonly RealServerEntry[] {
-  const { virtualService, method, isToNodes } = context;
+  const { virtualService, method, deliversToNodes } = context;
   const entries: RealServerEntry[] = [];
-  const servers = new ServerMaker(context);
+  const servers = new RealServerBuilder(context);
   for (const service of virtualService.services) {
     const hasOwnFamily = admitted.some(({ endpoints }) =>
       endpoints.some(({ endpoint }) => ipFamily(endpoint.address) === service.family),
     );
-    const takesOtherFamily = method === 'TUN' && !hasOwnFamily && !isToNodes;
-    for (const { slice, ports, togetherPort, endpoints } of admitted) {
-      const port = togetherPort ?? ports.find(({ virtual }) => virtual === service.ports[0])?.port;
+    const takesOtherFamily = method === 'TUN' && !hasOwnFamily && !deliversToNodes;
+    for (const { slice, ports, markServicePort, endpoints } of admitted) {
+      const port = markServicePort ?? ports.find(({ virtual }) => virtual === service.ports[0])?.port;
       if (port === undefined) continue;
       for (const { endpoint, rip, ...destination } of endpoints) {
         if (!takesOtherFamily && ipFamily(endpoint.address) !== service.family) continue;
@@ -341,7 +365,7 @@ function buildEntries(admitted: readonly AdmittedSlice[], context: JoinContext):
           key: formatRealServerKey(key),
           realServer: servers.make(key, endpoint, {
             ...destination,
-            port: checkedPort(port, ports),
+            port: healthCheckPortOf(port, ports),
             vip: service.vip,
           }),
           sliceName: slice.metadata.name,
@@ -349,7 +373,7 @@ function buildEntries(admitted: readonly AdmittedSlice[], context: JoinContext):
       }
     }
   }
-  const joined = isToNodes ? mergeEntriesByNode(entries) : entries;
+  const joined = deliversToNodes ? mergeEntriesByNode(entries) : entries;
   return context.resource.spec.backup === true ? joined.map(asBackup) : joined;
 }
 
@@ -364,6 +388,6 @@ function mergeEntriesByNode(entries: readonly RealServerEntry[]): RealServerEntr
 }
 
 /** Port 0 keeps all virtual ports of a mark service, so the check uses the first one. */
-function checkedPort(port: number, ports: readonly MatchedPort[]): number {
+function healthCheckPortOf(port: number, ports: readonly MatchedPort[]): number {
   return port === 0 ? (ports[0]?.port ?? 0) : port;
 }

@@ -1,7 +1,7 @@
 import { hasFixedShares } from '#api';
 import { formatRealServerKey, type RealServerConfig } from '#ipvs/pure';
 import type { ObjectProblem } from '../types.ts';
-import { servedPorts, ServerMaker, type JoinContext, type RealServerEntry } from './server-maker.ts';
+import { servedPorts, RealServerBuilder, type JoinContext, type RealServerEntry } from './server-maker.ts';
 
 /**
  * A RealServer with `refuse` has no servers: it makes the director refuse a share of the clients. They are sent to this
@@ -29,7 +29,7 @@ export function validateRefusingServer({ owner, virtualService }: JoinContext): 
  */
 export function refusingEntries(context: JoinContext): readonly RealServerEntry[] {
   const ports = servedPorts(context);
-  const servers = new ServerMaker(context);
+  const servers = new RealServerBuilder(context);
   return context.virtualService.services
     .filter((service) => ports.some((port) => service.ports.includes(port)))
     .map((service) => {

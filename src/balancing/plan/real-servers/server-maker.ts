@@ -13,28 +13,28 @@ import type { Caches, Cidr, IpAddress } from '#base';
 import type { ForwardingMethod, RealServerConfig } from '#ipvs/pure';
 import type { AddressPolicy } from '../addresses/address-policy.ts';
 import type { Pools } from '../addresses/pools.ts';
-import { serverCheck } from '../checks/server-check.ts';
+import { buildServerCheck } from '../checks/server-check.ts';
 import type { NodePaths } from '#host-network/pure';
 import type {
   ClusterFacts,
   DesiredRealServer,
   DirectorFacts,
-  Intent,
+  ServerIntent,
   ServicePlan,
   VirtualServicePlan,
 } from '../types.ts';
-import { effectiveWeightOf } from './effective-weight.ts';
+import { advisedToKernelWeight } from './effective-weight.ts';
 import { withDirectRouting, type EndpointTarget } from './node-delivery.ts';
 import { forwardingConfig } from './server-config.ts';
 
 /** What is known of the host, the cluster and the pools, for validating and building real servers. */
-export interface RealServerRules {
+export interface RealServerContext {
   readonly pools: Pools;
   readonly policy: AddressPolicy;
   /** All VIPs. Packets to a real server with one of these addresses would never leave the director. */
   readonly vips: { has(ip: IpAddress): boolean };
   /** The services on the addresses of nodes, by `formatVirtualServiceKey`. */
-  readonly nodePorts: { has(key: string): boolean };
+  readonly nodeServiceKeys: { has(key: string): boolean };
   readonly caches: Caches;
   readonly hasCluster: boolean;
   /** The names of the check scripts that the director's configuration defines. */
@@ -64,12 +64,12 @@ export interface JoinContext {
   readonly virtualService: VirtualServicePlan;
   readonly method: ForwardingMethod;
   /** Whether the VirtualService has `deliverTo: Node`. */
-  readonly isToNodes: boolean;
+  readonly deliversToNodes: boolean;
   /** If the service is on a node's address without SNAT, the name of that node. Only its pods can serve. */
   readonly localNode: string | undefined;
   /** The RealServer's own check, or else that of the VirtualService, if any. */
   readonly healthCheck: HealthCheckSpec | undefined;
-  readonly rules: RealServerRules;
+  readonly hostContext: RealServerContext;
 }
 
 export interface RealServerEntry {
@@ -98,7 +98,7 @@ interface CheckTarget extends Partial<Omit<EndpointTarget, 'rip'>> {
 }
 
 /** Creates the real servers of one RealServer object. Equal ones share one configuration object. */
-export class ServerMaker {
+export class RealServerBuilder {
   readonly #context: JoinContext;
   readonly #configs = new Map<number, RealServerConfig>();
 
@@ -111,9 +111,9 @@ export class ServerMaker {
     endpoint: Endpoint,
     { isDirect, host = key.rip, ...checkTarget }: CheckTarget,
   ): DesiredRealServer {
-    const { owner, resource, healthCheck, isToNodes: isNode, rules } = this.#context;
+    const { owner, resource, healthCheck, deliversToNodes: isNode, hostContext } = this.#context;
     // A pod on the host network does not own its address.
-    const isPod = !isNode && endpoint.podUID !== undefined && !rules.nodeAddresses.has(host);
+    const isPod = !isNode && endpoint.podUID !== undefined && !hostContext.nodeAddresses.has(host);
     const { deadline, lastResort } = endpoint;
     const isEndpointDraining = phaseOf(endpoint) === 'Draining';
     const weight = effectiveWeight(this.#context, endpoint);
@@ -121,7 +121,9 @@ export class ServerMaker {
     const isDrainedBySpec = drainsAddress(resource.spec, endpoint.address);
     const isDrained = isDrainedBySpec || isEndpointDraining;
     const config = this.#config(isDrained ? 0 : weight);
-    // A last resort is a draining endpoint that still gets clients while no other server serves.
+    // A last resort is a draining endpoint that still gets clients while no other server serves. The field `lastResort`
+    // holds its configuration for that case. The `intent` only says why it drains, so an unready or terminating pod can
+    // be a last resort without the intent `LastResort`.
     const isLastResort = lastResort === true && !isDrainedBySpec && weight > 0;
     const server: DesiredRealServer = {
       key,
@@ -139,7 +141,7 @@ export class ServerMaker {
       check:
         healthCheck === undefined
           ? undefined
-          : serverCheck(healthCheck, { rip: host, isNode, ...checkTarget }, rules.caches),
+          : buildServerCheck(healthCheck, { rip: host, isNode, ...checkTarget }, hostContext.caches),
       ...(healthCheck !== undefined && isPod ? { checksOwnPod: true } : {}),
       ...(endpoint.podUID !== undefined && { isPod: true }),
       isSorry: false,
@@ -159,13 +161,14 @@ export class ServerMaker {
 
 /**
  * Returns why a draining endpoint gets no clients, which decides what happens to its connections. Only a terminating
- * pod has a deadline. `Standby` stands for a pod or node that is drained.
+ * pod has a deadline. `LastResort` stands for an endpoint that may still serve, as on a cordoned node, and `Standby`
+ * for a pod or node that is drained.
  */
 function intentOfDraining(
   { notReady, deadline }: Endpoint,
   isDrained: boolean,
   isLastResort: boolean,
-): Intent {
+): ServerIntent {
   if (notReady === true && !isDrained) return 'Unready';
   return deadline !== undefined ? 'Terminating' : isLastResort ? 'LastResort' : 'Standby';
 }
@@ -178,11 +181,13 @@ function effectiveWeight(context: JoinContext, endpoint: Endpoint): number {
   const { weight } = context.resource.spec;
   if (weight === 0 || !usesAdvisedWeights(context)) return weight;
   const { scheduler } = context.virtualService.resource.spec;
-  return effectiveWeightOf(scheduler, endpoint.advisedWeight ?? endpoint.weight ?? weight);
+  return advisedToKernelWeight(scheduler, endpoint.advisedWeight ?? endpoint.weight ?? weight);
 }
 
-function usesAdvisedWeights({ resource, virtualService, rules }: JoinContext): boolean {
-  return rules.hasCluster && resource.spec.backup !== true && hasAdvisedWeights(virtualService.resource.spec);
+function usesAdvisedWeights({ resource, virtualService, hostContext }: JoinContext): boolean {
+  return (
+    hostContext.hasCluster && resource.spec.backup !== true && hasAdvisedWeights(virtualService.resource.spec)
+  );
 }
 
 /**

@@ -55,7 +55,7 @@ export function createServerPolicy(input: ServerPolicyInput): ServerPolicy {
   return { rejectionOf: (candidate, pods) => rejectServer(candidate, rules, pods) };
 }
 
-export interface ServerRules extends Pick<ServerPolicyInput, 'lacksAddressPools'> {
+export interface ServerCheckContext extends Pick<ServerPolicyInput, 'lacksAddressPools'> {
   readonly policy: AddressPolicy;
   readonly pools: Pools;
   /** Packets to a server with one of these addresses would never leave the director. @default unknown */
@@ -65,7 +65,7 @@ export interface ServerRules extends Pick<ServerPolicyInput, 'lacksAddressPools'
 /** The one rule for which address may be a real server, a sorry server or a server of the L7 switch. */
 export function rejectServer(
   { address, namespace, isPod, ports }: ServerCandidate,
-  { policy, pools, vips, lacksAddressPools = false }: ServerRules,
+  { policy, pools, vips, lacksAddressPools = false }: ServerCheckContext,
   pods?: PodsByAddress,
 ): ServerRejection | undefined {
   const allowedControlPorts = pools.allowedControlPorts(namespace, address);
@@ -76,8 +76,8 @@ export function rejectServer(
     isPod ? 'Pod' : allowedControlPorts.length > 0 ? 'ControlPlane' : 'Static',
   );
   if (rejection !== undefined) return rejection;
-  // A server on a node's address that serves as a VIP is a loop only on the ports of that VIP's services. `findLoop`
-  // checks those ports.
+  // If a node's address serves as a VIP, a server on that address forms a loop only on the ports of the VIP's services.
+  // `findLoop` checks those ports.
   if (vips?.has(address) === true && !pools.nodeAddresses.includes(address))
     return { reason: 'AddressIsVirtual', why: 'is a virtual address' };
   const rejections: readonly (ServerRejection | undefined)[] = [
@@ -93,7 +93,7 @@ export function rejectServer(
         address,
         port,
         endPort,
-        listIfOpenToHost(address, pools),
+        listIfPortsReachHost(address, pools),
         allowedControlPorts,
       ),
     ),
@@ -110,8 +110,11 @@ export function rejectServer(
  * Returns the address as a list if its unclaimed ports are left to the host (`otherPorts: Host`), and else an empty
  * list. Such an address leads to the director itself, as the service's own VIPs do, so its control ports are forbidden.
  */
-export function listIfOpenToHost(address: IpAddress, pools: Pick<Pools, 'isOpen'>): readonly IpAddress[] {
-  return pools.isOpen(address) ? [address] : [];
+export function listIfPortsReachHost(
+  address: IpAddress,
+  pools: Pick<Pools, 'leavesPortsToHost'>,
+): readonly IpAddress[] {
+  return pools.leavesPortsToHost(address) ? [address] : [];
 }
 
 /** Completes the sentence about a rejected address. */

@@ -1,5 +1,5 @@
 import { maxAdvisedWeight, schedulerTraits } from '#api';
-import { areWeightsShared, toSchedulerWeights } from './effective-weight.ts';
+import { areWeightsInterdependent, toSchedulerWeights } from './effective-weight.ts';
 import type { DesiredRealServer } from '../types.ts';
 
 /**
@@ -9,15 +9,18 @@ import type { DesiredRealServer } from '../types.ts';
  *
  * @param realServers by `formatRealServerKey`; entries are replaced if their weight changes
  */
-export function shareWeights(scheduler: string, realServers: Map<string, DesiredRealServer>): void {
-  if (!areWeightsShared(scheduler) && !hasGroups(realServers)) return;
+export function setInterdependentWeights(
+  scheduler: string,
+  realServers: Map<string, DesiredRealServer>,
+): void {
+  if (!areWeightsInterdependent(scheduler) && !hasGroups(realServers)) return;
   // Sorted by key, so that the remainder of a division goes to the same server whatever the order of the objects.
   const sorted = [...realServers].toSorted(([a], [b]) => (a < b ? -1 : 1));
   // Sorry servers never serve beside the others.
   for (const servers of Map.groupBy(sorted, ([, { isSorry }]) => isSorry).values()) {
     const weights = toSchedulerWeights(
       scheduler,
-      groupWeights(
+      divideGroupWeights(
         scheduler,
         servers.map(([, server]) => server),
       ),
@@ -40,17 +43,19 @@ export function hasGroups(realServers: ReadonlyMap<string, DesiredRealServer>): 
  * Divides the weight of each group by the number of its servers that take clients. If weights are shares, the result
  * consists of small integers. If they are connection limits, each server gets its part of the limit.
  */
-function groupWeights(scheduler: string, servers: readonly DesiredRealServer[]): readonly number[] {
+function divideGroupWeights(scheduler: string, servers: readonly DesiredRealServer[]): readonly number[] {
   const originalWeights = servers.map(({ config }) => config.weight);
   const serving = servers.filter(({ config }) => config.weight > 0);
   if (!serving.some(({ hasGroupWeight }) => hasGroupWeight)) return originalWeights;
   if (serving.some(({ isAdvised }) => isAdvised)) return restoreGroupShares(servers, serving);
   const groupSizes = new Map<string, number>();
-  // A server that is a node stands for several endpoints (`members`).
-  for (const { owner, members = 1 } of serving)
-    groupSizes.set(owner.name, (groupSizes.get(owner.name) ?? 0) + members);
+  // A server that is a node stands for several endpoints (`endpointCount`).
+  for (const { owner, endpointCount = 1 } of serving)
+    groupSizes.set(owner.name, (groupSizes.get(owner.name) ?? 0) + endpointCount);
   const divide = ({ configuredWeight, hasGroupWeight, owner }: DesiredRealServer): number =>
     hasGroupWeight === true ? configuredWeight / (groupSizes.get(owner.name) ?? 1) : configuredWeight;
+  // `Turns` are connections per round (wrr), and `Buckets` parts of a hash table; like `Share`, they are relative.
+  // `Limit` and `Overload` are connection counts.
   const weightMeaning = schedulerTraits(scheduler)?.weight;
   let weights: Iterator<number>;
   if (weightMeaning === 'Share' || weightMeaning === 'Turns' || weightMeaning === 'Buckets') {

@@ -2,15 +2,15 @@ import { ipFamily, type IpAddress, type Reason } from '#base';
 import { objectRefOf, type FieldPath, type SorryServerSpec, type VirtualServiceResource } from '#api';
 import { formatRealServerKey } from '#ipvs/pure';
 import type { RejectionList } from '../rejections.ts';
-import { serverCheck } from '../checks/server-check.ts';
+import { buildServerCheck } from '../checks/server-check.ts';
 import { forwardingConfig } from './server-config.ts';
-import type { RealServerRules } from './server-maker.ts';
+import type { RealServerContext } from './server-maker.ts';
 import {
   describeServerRejection,
-  listIfOpenToHost,
+  listIfPortsReachHost,
   rejectServer,
   type ServerCandidate,
-  type ServerRules,
+  type ServerCheckContext,
 } from './server-policy.ts';
 import { findLoop } from './servers-on-node.ts';
 import type { DesiredRealServer, ObjectProblem, ServicePlan, VirtualServicePlan } from '../types.ts';
@@ -19,10 +19,10 @@ import type { DesiredRealServer, ObjectProblem, ServicePlan, VirtualServicePlan 
 const sorryWeight = 1;
 
 /** Returns the first error in the sorry server of a VirtualService, if any. */
-export function rejectSorryServer(
+export function findSorryServerError(
   resource: VirtualServiceResource,
   vips: readonly IpAddress[],
-  { pools, policy }: ServerRules,
+  { pools, policy }: ServerCheckContext,
 ): ObjectProblem | undefined {
   const { sorryServer, forwarding, ports } = resource.spec;
   if (sorryServer === undefined) return undefined;
@@ -77,7 +77,7 @@ export function rejectSorryServer(
             ip,
             probePort,
             probePort,
-            listIfOpenToHost(ip, pools),
+            listIfPortsReachHost(ip, pools),
             pools.allowedControlPorts(resource.metadata.namespace, ip),
           );
     if (probeRejection !== undefined)
@@ -120,12 +120,13 @@ function candidateOf(address: IpAddress, { metadata, spec }: VirtualServiceResou
 }
 
 /**
- * Adds the sorry servers to the services. They are drained until they are needed. One that is the VIP of another
- * VirtualService is only left out, because no object may cause the rejection of another.
+ * Adds the sorry servers to the services. They are drained until they are needed. If the address of a sorry server is
+ * the VIP of another VirtualService, only that server is left out, because no object may cause the rejection of
+ * another.
  */
 export function addSorryServers(
   { resource, owner, services }: VirtualServicePlan,
-  rules: RealServerRules,
+  rules: RealServerContext,
   rejections: RejectionList,
 ): void {
   const { sorryServer } = resource.spec;
@@ -134,8 +135,8 @@ export function addSorryServers(
     const withoutVipCheck = isOnOwnVip(ip, resource) && { vips: new Set<IpAddress>() };
     const rejection = rejectServer(candidateOf(ip, resource), { ...rules, ...withoutVipCheck });
     if (rejection === undefined) return true;
-    // If the address is one that another program manages on this host, the sorry server stays despite the rejection. A
-    // program on the host may listen there, and earlier releases have served that.
+    // The sorry server stays despite the rejection if another program manages its address on this host. A local program
+    // may listen on that address, and such configurations must keep working after an upgrade.
     const isKept = rules.pools.isManagedElsewhere(ip);
     rejections.warn({
       object: owner,
@@ -169,7 +170,10 @@ export function addSorryServers(
   }
 }
 
-/** The addresses of the VIP's family. If there are none, TUN uses the others. */
+/**
+ * Returns the sorry server's addresses that have the VIP's family. If there are none, TUN uses those of the other
+ * family.
+ */
 function addressesFor(
   { family }: ServicePlan,
   { addresses, forwarding }: SorryServerSpec,
@@ -184,12 +188,13 @@ function sorryServerOf(
   { ports: [firstPort], service, ports, vip }: ServicePlan,
   rip: IpAddress,
   spec: VirtualServiceResource['spec'] & { readonly sorryServer: SorryServerSpec },
-  { caches }: RealServerRules,
+  { caches }: RealServerContext,
 ): DesiredRealServer {
   const { sorryServer } = spec;
   const isGrouped = service.key.kind === 'mark';
   const serverPort = sorryServer.port ?? firstPort?.port ?? 0;
-  // A mark service with several ports keeps them, unless the sorry server has a single port for all.
+  // A firewall mark service (`portGrouping: Together`) forwards each port unchanged, which IPVS expresses by server
+  // port 0. The exception is a sorry server that sets another port.
   const keepsPorts =
     isGrouped && ports.every(({ port }) => sorryServer.port === undefined || port === sorryServer.port);
   const check = sorryServer.healthCheck ?? spec.healthCheck;
@@ -208,7 +213,7 @@ function sorryServerOf(
     check:
       check === undefined
         ? undefined
-        : serverCheck(
+        : buildServerCheck(
             check,
             { rip, vip, port: serverPort, probePort: sorryServer.healthCheck?.port ?? serverPort },
             caches,

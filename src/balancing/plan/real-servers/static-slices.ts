@@ -4,7 +4,7 @@ import type { RealServerResource, RealServerSliceResource, RealServerSpec, Virtu
  * Builds the slices of RealServers from files, as the controller would for their addresses, so that the same rules
  * apply to real servers from files and from a cluster.
  */
-export function staticSlices(
+export function buildSlicesFromAddresses(
   realServers: readonly RealServerResource[],
   service: VirtualServiceSpec,
 ): readonly RealServerSliceResource[] {
@@ -13,15 +13,21 @@ export function staticSlices(
     const spec: RealServerSliceResource['spec'] = {
       virtualServiceName: server.virtualServiceRef.name,
       realServerName: name,
-      ports: staticPorts(server, service),
+      ports: targetPortsWithoutPod(server, service),
       endpoints: server.addresses.map((address) => ({ address, phase: 'Serving' })),
     };
     return { apiVersion, kind: 'RealServerSlice', metadata: { namespace, name }, spec };
   });
 }
 
-/** The target ports that are known without a pod. If there are none, the virtual ports are used. */
-export function staticPorts(server: RealServerSpec, service: VirtualServiceSpec): RealServerSpec['ports'] {
+/**
+ * Returns the target ports that are known without a pod. An empty list means that the servers listen on the virtual
+ * ports.
+ */
+export function targetPortsWithoutPod(
+  server: RealServerSpec,
+  service: VirtualServiceSpec,
+): RealServerSpec['ports'] {
   if (server.ports.length > 0 || service.ports.every(({ targetPort }) => targetPort === undefined))
     return server.ports;
   return service.ports.flatMap(({ name, port, targetPort = port }) =>

@@ -23,21 +23,20 @@ import { networksOf } from './intercept-admission.ts';
 interface Settings {
   readonly spec: VirtualServiceSpec;
   /**
-   * How the scheduler treats weights. `Overload` means that a weight is the number of connections from which further
-   * servers are used. `atZero` says whether a client that is hashed to a server of weight 0 gets another (`Skipped`),
-   * none (`Refused`), or another only with the fallback flag.
+   * How the scheduler treats weights. `Overload` means that the scheduler turns to further servers once the connections
+   * of a server exceed its weight. `atZero` says what happens to a client that is hashed to a server of weight 0: it
+   * gets another server (`Skipped`), none (`Refused`), or another only with the fallback flag.
    */
   readonly traits: Partial<SchedulerTraits>;
   readonly hasUdp: boolean;
-  /** Whether a RealServer has an `upperThreshold`. */
-  readonly hasLimit: boolean;
+  readonly hasUpperThreshold: boolean;
   /**
    * The sets of RealServers that share clients: for each virtual port, those that have a weight. Backups form a set of
    * their own.
    */
-  readonly competitors: readonly (readonly RealServerResource['spec'][])[];
+  readonly competingServerSets: readonly (readonly RealServerResource['spec'][])[];
   /** The real servers of each IPVS service. */
-  readonly entries: readonly (readonly DesiredRealServer[])[];
+  readonly serversByService: readonly (readonly DesiredRealServer[])[];
 }
 
 /** One combination of settings that IPVS does not follow, and the warning for it. */
@@ -85,10 +84,10 @@ export const ignoredFields = {
     // NAT needs the connection entry of the request to translate its reply, and with `onePacket`, ip_vs_conn_put
     // expires that entry at once. Protocols without replies work, such as syslog. A UDP check that expects nothing
     // indicates such a protocol.
-    applies: ({ spec: { onePacket, healthCheck, forwarding, sorryServer }, competitors }) =>
+    applies: ({ spec: { onePacket, healthCheck, forwarding, sorryServer }, competingServerSets }) =>
       onePacket &&
       (healthCheck?.udp === undefined || healthCheck.udp.expect !== undefined) &&
-      [...competitors.flat(), sorryServer].some(
+      [...competingServerSets.flat(), sorryServer].some(
         (server) => server !== undefined && (server.forwarding ?? forwarding).method === 'NAT',
       ),
     describe: (_scheduler, isOnNode) =>
@@ -97,7 +96,7 @@ export const ignoredFields = {
   },
   onePacketLimit: {
     path: ['onePacket'],
-    applies: ({ spec, hasLimit }) => spec.onePacket && hasLimit,
+    applies: ({ spec, hasUpperThreshold }) => spec.onePacket && hasUpperThreshold,
     describe: () =>
       'onePacket keeps no flows, so no real server ever reaches its upperThreshold. Remove one of the two.',
   },
@@ -130,22 +129,22 @@ export const ignoredFields = {
   },
   persistentLimit: {
     path: ['persistence'],
-    applies: ({ spec, hasLimit }) => spec.persistence !== undefined && hasLimit,
+    applies: ({ spec, hasUpperThreshold }) => spec.persistence !== undefined && hasUpperThreshold,
     describe: () =>
       'With persistence, a returning client gets its real server even above the upperThreshold. Limit connections ' +
       'on the server, or replace persistence by the scheduler mh with mh-fallback.',
   },
   cachedLimit: {
     path: ['scheduler'],
-    applies: ({ traits, hasLimit }) => traits.weight === 'Overload' && hasLimit,
+    applies: ({ traits, hasUpperThreshold }) => traits.weight === 'Overload' && hasUpperThreshold,
     describe: (scheduler) =>
       `${scheduler} can send a known destination to its real server even above the upperThreshold. Write the limit as ` +
       'the weight instead.',
   },
   hashedLimit: {
     path: ['scheduler'],
-    applies: ({ spec, traits, hasLimit }) =>
-      hasLimit &&
+    applies: ({ spec, traits, hasUpperThreshold }) =>
+      hasUpperThreshold &&
       traits.atZero !== 'Skipped' &&
       !spec.schedulerFlags.some((flag) => flag.endsWith('-fallback')),
     describe: (scheduler) =>
@@ -161,17 +160,18 @@ export const ignoredFields = {
   },
   persistentTargetPort: {
     path: ['portGrouping'],
-    applies: ({ spec, entries }) => ignoresTargetPorts(spec) && entries.flat().some(hasTargetPort),
+    applies: ({ spec, serversByService }) =>
+      ignoresTargetPorts(spec) && serversByService.flat().some(hasTargetPort),
     describe: () =>
       'With portGrouping Together and persistence, IPVS ignores the target port of the sorry server, and ' +
       'uses the virtual port. Let it listen on the virtual ports, or replace persistence by the scheduler mh.',
   },
   weights: {
     path: ['scheduler'],
-    applies: ({ traits, competitors }) =>
+    applies: ({ traits, competingServerSets }) =>
       traits.weight === 'Ignored' &&
-      competitors.some(
-        (servers) => hasGroups(servers) || new Set(servers.map(({ weight }) => weight)).size > 1,
+      competingServerSets.some(
+        (servers) => hasGroupWeights(servers) || new Set(servers.map(({ weight }) => weight)).size > 1,
       ),
     describe: (scheduler) =>
       `${scheduler} ignores weight and weightOf, so all real servers get the same share. Use ` +
@@ -179,25 +179,25 @@ export const ignoredFields = {
   },
   groups: {
     path: ['scheduler'],
-    applies: ({ spec, competitors }) =>
-      ['sed', 'nq', 'fo'].includes(spec.scheduler) && competitors.some(hasGroups),
+    applies: ({ spec, competingServerSets }) =>
+      ['sed', 'nq', 'fo'].includes(spec.scheduler) && competingServerSets.some(hasGroupWeights),
     describe: (scheduler) =>
       `${scheduler} gives a RealServer with weightOf Group no fixed share, so one server can get all clients. Use wlc or wrr.`,
   },
   slowStartSteps: {
     reason: 'SlowStartUnused',
     path: ['slowStart'],
-    applies: ({ spec, competitors }) =>
+    applies: ({ spec, competingServerSets }) =>
       (spec.slowStart?.durationSeconds ?? 0) > 0 &&
       !hasAdvisedWeights(spec) &&
-      competitors.flat().some(({ weight, weightOf }) => weight === 1 && weightOf === 'Server'),
+      competingServerSets.flat().some(({ weight, weightOf }) => weight === 1 && weightOf === 'Server'),
     describe: () =>
       'IPVS has no weight between 0 and 1, so slowStart cannot lower a weight of 1. Multiply all weights by 100.',
   },
   buckets: {
     path: ['scheduler'],
-    applies: ({ traits: { tableSize = Infinity }, entries }) =>
-      entries.some(({ length }) => length > tableSize),
+    applies: ({ traits: { tableSize = Infinity }, serversByService }) =>
+      serversByService.some(({ length }) => length > tableSize),
     describe: (scheduler) =>
       `${scheduler} has room for 256 real servers, and the others get no clients. Use mh.`,
   },
@@ -213,14 +213,14 @@ export function warnOfIgnoredFields(
     spec,
     traits: schedulerTraits(spec.scheduler) ?? {},
     hasUdp: spec.ports.some(({ protocol }) => protocol === 'UDP'),
-    hasLimit: weighted.some(({ upperThreshold }) => upperThreshold > 0),
-    competitors: spec.ports.flatMap(({ name }) => [
+    hasUpperThreshold: weighted.some(({ upperThreshold }) => upperThreshold > 0),
+    competingServerSets: spec.ports.flatMap(({ name }) => [
       ...Map.groupBy(
         weighted.filter((server) => servesPort(server, name)),
         ({ backup }) => backup === true,
       ).values(),
     ]),
-    entries: services.map(({ service }) => [...service.realServers.values()]),
+    serversByService: services.map(({ service }) => [...service.realServers.values()]),
   };
   return Object.values<IgnoredFieldRule>(ignoredFields)
     .filter((rule) => rule.applies(settings))
@@ -259,7 +259,7 @@ function servesPort(
   return isListed && (virtualServiceRef?.port ?? name) === name;
 }
 
-function hasGroups(competitors: readonly RealServerResource['spec'][]): boolean {
+function hasGroupWeights(competitors: readonly RealServerResource['spec'][]): boolean {
   return competitors.length > 1 && competitors.some(({ weightOf }) => weightOf === 'Group');
 }
 

@@ -24,7 +24,7 @@ export function picksSameServerEverywhere({
  * Whether the connections of a service survive on any director that routers send them to, because every director picks
  * the same real server. With NAT they do not, because the replies would come to this director.
  */
-export function isServedAnywhere(
+export function survivesDirectorChange(
   { key, config, realServers }: DesiredVirtualService,
   { vips }: DesiredState,
 ): boolean {

@@ -10,8 +10,8 @@ import {
   type HealthCheckType,
   type VirtualServiceResource,
 } from '#api';
-import { checkMessage, checkProblemOnHost, warnOfCheck } from '../checks/server-check.ts';
-import { hasCluster, nodesNeedCluster, namedPortsNeedCluster } from '../needs-cluster.ts';
+import { formatCheckProblem, findCheckProblemOnHost, warnOfUnpassableCheck } from '../checks/server-check.ts';
+import { hasCluster, rejectStandaloneNodeDelivery, rejectStandaloneNamedPorts } from '../needs-cluster.ts';
 import type { DirectorFacts, ObjectProblem } from '../types.ts';
 
 /** Returns the first error in a VirtualService that can be found before addresses are assigned, if any. */
@@ -22,16 +22,16 @@ export function rejectVirtualService(
   const { scheduler } = resource.spec;
   const needsCluster = hasCluster(facts)
     ? undefined
-    : (nodesNeedCluster(resource) ?? namedPortsNeedCluster(resource));
+    : (rejectStandaloneNodeDelivery(resource) ?? rejectStandaloneNamedPorts(resource));
   if (needsCluster !== undefined) return needsCluster;
   for (const [checkPath, check] of checksOf(resource)) {
     const problem =
       check === undefined
         ? undefined
-        : checkProblemOnHost(check, { hasCluster: hasCluster(facts), scripts: facts.scripts });
+        : findCheckProblemOnHost(check, { hasCluster: hasCluster(facts), scripts: facts.scripts });
     if (problem === undefined) continue;
     const path = [...checkPath, ...problem.path];
-    return problemOf(resource, path, 'HealthCheckInvalid', checkMessage(path, problem.message));
+    return problemOf(resource, path, 'HealthCheckInvalid', formatCheckProblem(path, problem.message));
   }
   if (!facts.unavailableSchedulers.includes(scheduler)) return undefined;
   const others = schedulerNames.filter((name) => !facts.unavailableSchedulers.includes(name));
@@ -58,7 +58,9 @@ export function warnOfVirtualService(
   return [
     warnOfTcpCheckOnUdp(resource),
     warnOfReportPort(resource),
-    ...checksOf(resource).map(([checkPath, check]) => warnOfCheck(objectRefOf(resource), checkPath, check)),
+    ...checksOf(resource).map(([checkPath, check]) =>
+      warnOfUnpassableCheck(objectRefOf(resource), checkPath, check),
+    ),
   ];
 }
 
@@ -79,8 +81,8 @@ function warnOfReportPort(resource: VirtualServiceResource): ObjectProblem | und
 }
 
 /**
- * Whether a type of check needs TCP in a way that no UDP service offers on its own port. `https` does not count,
- * because a server for HTTP/3 over UDP usually has HTTPS on the same port.
+ * For each type of check, whether it speaks a TCP protocol that a UDP service does not offer on the same port. `https`
+ * does not count, because a server for HTTP/3 over UDP usually has HTTPS on the same port.
  */
 const isTcpOnlyCheck: Readonly<Record<HealthCheckType, boolean>> = {
   http: true,

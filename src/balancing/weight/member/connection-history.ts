@@ -1,6 +1,6 @@
 /**
  * The counters of one director for one real server over the last minutes, so that the values of a past window can be
- * computed: arrivals, and the integral of the active connections over time (`area`).
+ * computed: arrivals, and the integral of the active connections over time (`connectionMs`).
  *
  * The kernel updates its total of connections only every 2 s (the estimator of ip_vs_est.c), while the active count is
  * read live. So a point is stored whenever the total has changed, and every 3 s while it stays the same. Between two
@@ -8,7 +8,7 @@
  * servers and two directors stay below 100 MB.
  */
 export class ConnectionHistory {
-  readonly #points = new Float64Array(capacity * fieldsPerPoint);
+  readonly #points = new Float64Array(maxPoints * fieldsPerPoint);
   /** The active connections of the last readings, the newest first. */
   readonly recentActive: number[] = [];
   #count = 0;
@@ -19,7 +19,7 @@ export class ConnectionHistory {
   #total = 0;
   #rawTotal = 0;
   #active = 0;
-  #area = 0;
+  #connectionMs = 0;
   #interruptedAtMs = -Infinity;
 
   /** When the last reading was taken. */
@@ -29,12 +29,12 @@ export class ConnectionHistory {
 
   /** The time up to which the total is known. */
   get knownUntilMs(): number {
-    return this.#count === 0 ? -Infinity : this.#at(this.#count - 1, 0);
+    return this.#count === 0 ? -Infinity : this.#fieldAt(this.#count - 1, 0);
   }
 
   /** The time of the oldest point. */
   get knownSinceMs(): number {
-    return this.#count === 0 ? Infinity : this.#at(0, 0);
+    return this.#count === 0 ? Infinity : this.#fieldAt(0, 0);
   }
 
   get active(): number {
@@ -55,47 +55,51 @@ export class ConnectionHistory {
     const elapsedMs = isFirst ? 0 : atMs - this.#atMs;
     if (arrived > 1 + maxRatePerMs * elapsedMs) return false;
     if (isRestarted || elapsedMs > maxGapMs) this.#interruptedAtMs = atMs;
-    this.#area += (elapsedMs * (this.#active + active)) / 2;
+    this.#connectionMs += (elapsedMs * (this.#active + active)) / 2;
     this.#total += arrived;
     this.#rawTotal = rawTotal;
     this.#active = active;
-    if (this.recentActive.unshift(active) > recentReadings) this.recentActive.pop();
+    if (this.recentActive.unshift(active) > maxRecentReadings) this.recentActive.pop();
     this.#atMs = atMs;
     if (isFirst || arrived > 0 || atMs - this.knownUntilMs >= flatPointMs) this.#push();
     return true;
   }
 
-  /** The total, the active connections and the area (connection milliseconds) at a time, as far as known. */
+  /** Writes into `out` the total, the active connections and the connection milliseconds at a time, as far as known. */
   read(atMs: number, out: HistoryPoint): void {
     const after = this.#firstAfter(atMs);
     if (after === 0) return this.#copy(0, out);
     if (after === this.#count) {
-      // Past the last point: the total has not moved since, and the area is known up to the last reading.
+      // Past the last point: the total has not moved since, and `connectionMs` is known up to the last reading.
       this.#copy(after - 1, out);
       if (atMs > out.atMs && this.#atMs > out.atMs) {
         const part = Math.min(1, (atMs - out.atMs) / (this.#atMs - out.atMs));
         out.active += (this.#active - out.active) * part;
-        out.area += (this.#area - out.area) * part;
+        out.connectionMs += (this.#connectionMs - out.connectionMs) * part;
       }
       out.atMs = atMs;
       return;
     }
-    const from = this.#at(after - 1, 0);
-    const part = (atMs - from) / (this.#at(after, 0) - from);
+    const from = this.#fieldAt(after - 1, 0);
+    const part = (atMs - from) / (this.#fieldAt(after, 0) - from);
     out.atMs = atMs;
-    out.total = interpolate(this.#at(after - 1, 1), this.#at(after, 1), part);
-    out.active = interpolate(this.#at(after - 1, 2), this.#at(after, 2), part);
-    out.area = interpolate(this.#at(after - 1, 3), this.#at(after, 3), part);
+    out.total = interpolate(this.#fieldAt(after - 1, 1), this.#fieldAt(after, 1), part);
+    out.active = interpolate(this.#fieldAt(after - 1, 2), this.#fieldAt(after, 2), part);
+    out.connectionMs = interpolate(this.#fieldAt(after - 1, 3), this.#fieldAt(after, 3), part);
   }
 
   #push(): void {
     // A point that is too close to the previous one is replaced by the next, so that the ring covers enough time.
     const isCrowded =
-      this.#count >= 2 && this.#at(this.#count - 1, 0) - this.#at(this.#count - 2, 0) < pointSpacingMs;
-    if (isCrowded) this.#next = (this.#next + capacity - 1) % capacity;
-    else if (this.#count < capacity) this.#count++;
-    this.#points.set([this.#atMs, this.#total, this.#active, this.#area], this.#next * fieldsPerPoint);
-    this.#next = (this.#next + 1) % capacity;
+      this.#count >= 2 &&
+      this.#fieldAt(this.#count - 1, 0) - this.#fieldAt(this.#count - 2, 0) < pointSpacingMs;
+    if (isCrowded) this.#next = (this.#next + maxPoints - 1) % maxPoints;
+    else if (this.#count < maxPoints) this.#count++;
+    this.#points.set(
+      [this.#atMs, this.#total, this.#active, this.#connectionMs],
+      this.#next * fieldsPerPoint,
+    );
+    this.#next = (this.#next + 1) % maxPoints;
   }
 
   /** Returns the index of the first point that is later than `atMs`, counted from the oldest. */
@@ -104,23 +108,23 @@ export class ConnectionHistory {
     let high = this.#count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if (this.#at(middle, 0) <= atMs) low = middle + 1;
+      if (this.#fieldAt(middle, 0) <= atMs) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
-  /** Returns one number of a point: 0 is its time, 1 the total, 2 the active connections, and 3 the area. */
-  #at(index: number, field: number): number {
-    const slot = (this.#next - this.#count + index + 2 * capacity) % capacity;
+  /** Returns one number of a point: 0 is its time, 1 the total, 2 the active connections, and 3 `connectionMs`. */
+  #fieldAt(index: number, field: number): number {
+    const slot = (this.#next - this.#count + index + 2 * maxPoints) % maxPoints;
     return this.#points[slot * fieldsPerPoint + field] ?? 0;
   }
 
   #copy(index: number, out: HistoryPoint): void {
-    out.atMs = this.#at(index, 0);
-    out.total = this.#at(index, 1);
-    out.active = this.#at(index, 2);
-    out.area = this.#at(index, 3);
+    out.atMs = this.#fieldAt(index, 0);
+    out.total = this.#fieldAt(index, 1);
+    out.active = this.#fieldAt(index, 2);
+    out.connectionMs = this.#fieldAt(index, 3);
   }
 }
 
@@ -128,16 +132,16 @@ export interface HistoryPoint {
   atMs: number;
   total: number;
   active: number;
-  area: number;
+  connectionMs: number;
 }
 
-/** The numbers of a point: its time, the total, the active connections and the area. */
+/** The numbers of a point: its time, the total, the active connections and `connectionMs`. */
 const fieldsPerPoint = 4;
-const recentReadings = 20;
+const maxRecentReadings = 20;
 /**
  * With points at least 1.5 s apart, the ring covers 192 s or more: enough for a 60 s window that is two minutes old.
  */
-const capacity = 128;
+const maxPoints = 128;
 const pointSpacingMs = 1500;
 /** A total that has not changed for this long is really flat, however late the kernel updates it. */
 const flatPointMs = 3000;

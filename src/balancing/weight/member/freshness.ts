@@ -2,8 +2,11 @@ import type { PoolMember } from './member.ts';
 
 /** How far the metrics of a pool (the servers of one virtual service) can be trusted. */
 export interface Freshness {
-  /** Whether most servers lack fresh metrics. The source has then failed, and not the servers. */
-  readonly isPanic: boolean;
+  /**
+   * Whether most servers lack fresh metrics. That counts as an outage of the metrics source, and not as a fault of the
+   * servers.
+   */
+  readonly hasFewFreshMetrics: boolean;
   /** The servers without a current sample from the source. */
   readonly unreported: readonly PoolMember[];
 }
@@ -18,23 +21,24 @@ export interface Freshness {
  * @param sinceMs when the controller began to read metrics
  */
 export function measureFreshness(members: readonly PoolMember[], nowMs: number, sinceMs: number): Freshness {
-  let freshOrYoung = 0;
-  for (const { trace, lastSample, lastSampleEndMs, firstSeenMs } of members) {
+  let freshOrYoungCount = 0;
+  for (const { weightTrace, lastSample, lastSampleEndMs, firstSeenMs } of members) {
     const ageMs = nowMs - lastSampleEndMs;
-    trace.metricAgeMs = Number.isFinite(ageMs) ? ageMs : undefined;
-    trace.isFresh = ageMs <= staleAfterMs + (lastSample?.windowMs ?? 0);
-    if (trace.isFresh || (nowMs - firstSeenMs < youngMs && firstSeenMs > sinceMs)) freshOrYoung++;
+    weightTrace.metricAgeMs = Number.isFinite(ageMs) ? ageMs : undefined;
+    weightTrace.isFresh = ageMs <= staleAfterMs + (lastSample?.windowMs ?? 0);
+    if (weightTrace.isFresh || (nowMs - firstSeenMs < youngMs && firstSeenMs > sinceMs)) freshOrYoungCount++;
   }
-  const isPanic = freshOrYoung < members.length / 2;
-  for (const { trace, lastSampleEndMs } of members) {
+  const hasFewFreshMetrics = freshOrYoungCount < members.length / 2;
+  for (const { weightTrace, lastSampleEndMs } of members) {
     const ageMs = nowMs - Math.max(lastSampleEndMs, sinceMs);
-    const overdueMs = ageMs - (isPanic ? panicHoldMs : holdMs);
-    trace.fade = Math.min(1, Math.max(0, overdueMs / (isPanic ? panicFadeMs : fadeMs)));
+    const overdueMs = ageMs - (hasFewFreshMetrics ? outageHoldMs : holdMs);
+    weightTrace.fade = Math.min(1, Math.max(0, overdueMs / (hasFewFreshMetrics ? outageFadeMs : fadeMs)));
   }
   const unreported = members.filter(
-    ({ lastReport: last }) => last === undefined || nowMs - last.timestampMs > staleAfterMs + last.windowMs,
+    ({ lastValidSample: last }) =>
+      last === undefined || nowMs - last.timestampMs > staleAfterMs + last.windowMs,
   );
-  return { isPanic, unreported };
+  return { hasFewFreshMetrics, unreported };
 }
 
 /**
@@ -46,5 +50,5 @@ const staleAfterMs = 45_000;
 const youngMs = 90_000;
 const holdMs = 180_000;
 const fadeMs = 60_000;
-const panicHoldMs = 600_000;
-const panicFadeMs = 300_000;
+const outageHoldMs = 600_000;
+const outageFadeMs = 300_000;

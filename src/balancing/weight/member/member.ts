@@ -15,7 +15,7 @@ import type {
 /**
  * A real server that serves, and everything that is known about it. The pool is all such servers of one virtual
  * service. A share is a weight relative to the mean of the pool, so 1 is average, and the start share is the one before
- * any load is known. Policies write their results into `trace`, `currentShare` and `advisedWeight`.
+ * any load is known. Policies write their results into `weightTrace`, `currentShare` and `advisedWeight`.
  */
 export class PoolMember {
   server: WeightedRealServer;
@@ -53,7 +53,7 @@ export class PoolMember {
    * The share that it would have had in the last step if response times did not have to confirm it: the larger of what
    * its metrics suggest and its start share.
    */
-  claimedShare: number | undefined;
+  lastUnconfirmedShare: number | undefined;
   /**
    * The share to use until there is a capacity estimate. It comes from the weights that the kernels had, or from the
    * last estimate before the policy changed how it measures work: in completed connections or in connection seconds.
@@ -63,13 +63,13 @@ export class PoolMember {
   badReadings = 0;
   lastSample: MetricSample | undefined;
   lastSampleEndMs = -Infinity;
-  /** The last valid sample, also if there were no connections to compare it with. */
-  lastReport: MetricSample | undefined;
+  /** Unlike `lastSample`, it is also set if there were no connections to compare the sample with. */
+  lastValidSample: MetricSample | undefined;
   lastUtilisation: number | undefined;
   lastRejection: MetricRejection | undefined;
   /** The inputs rejected since the last count, without repeated samples. */
   pendingRejections: InputRejection[] = [];
-  readonly trace = emptyTrace();
+  readonly weightTrace = emptyTrace();
 
   constructor(server: WeightedRealServer, nowMs: number, isNew: boolean) {
     this.server = server;
@@ -87,15 +87,15 @@ export interface Pool {
 }
 
 /**
- * The result of a policy for the whole pool. Results of single servers are in `advisedWeight` and `trace` of each
+ * The result of a policy for the whole pool. Results of single servers are in `advisedWeight` and `weightTrace` of each
  * member.
  */
 export interface PolicyOutcome {
   readonly reason: WeightReason;
   /** Whether the weights follow the load. */
   readonly isFromLoad: boolean;
-  /** Whether too few servers have fresh metrics, so that the estimates are frozen. */
-  readonly isPanic: boolean;
+  /** While it is true, the capacity estimates are frozen. */
+  readonly hasFewFreshMetrics: boolean;
   readonly missing?: MissingInputs;
   readonly message: string;
 }
@@ -134,9 +134,11 @@ export interface WeightTrace {
   metricAgeMs: number | undefined;
   connectionTimeMs: number | undefined;
   typicalConnectionTimeMs: number | undefined;
+  // The server's active connections.
   active: number;
   arrivalsPerSecond: number;
-  // Below 1 while the server has a backlog, so that it can catch up.
+  // A factor that is below 1 while the server has a backlog, so that it can catch up. It is unrelated to the drain of a
+  // server that leaves.
   drain: number;
   // The member's `backoffFactor`, as far as it applies in this step.
   backoff: number;
@@ -146,13 +148,13 @@ export interface WeightTrace {
   failing: number;
   /** The share of its configured weight, if the user wants that applied on top of the load (`base: Policy`). Otherwise 1. */
   factor: number;
-  // The target share: the product of `relative` and all factors, within the two limits.
+  // The target share: the product of `relative` and all factors, within `lowerLimit` and `upperLimit`.
   wanted: number;
   lowerLimit: number;
   upperLimit: number;
   // The factor for a new server, which rises to 1.
   ramp: number;
-  // The share in effect: it approaches the target share in limited steps, and includes the ramp.
+  // The share in effect. It approaches the target share (`wanted`) in limited steps, and includes the ramp.
   level: number;
   exactWeight: number;
   // This field and the next two are only for LVSDynamicFeedback: the sum of the `loads` by their shares, where 1 is

@@ -27,7 +27,7 @@ export function isFaultOfSource(rejection: MetricRejection | undefined): boolean
  */
 export class MetricIntake {
   #waiting: MetricSample[] = [];
-  #takenMs = -Infinity;
+  #lastTakenTimestampMs = -Infinity;
 
   offer(sample: MetricSample): void {
     const isDuplicate = this.#waiting.some(({ timestampMs }) => timestampMs === sample.timestampMs);
@@ -49,13 +49,13 @@ export class MetricIntake {
     if (this.#waiting.length === 0) return;
     const stillWaiting: MetricSample[] = [];
     for (const sample of this.#waiting) {
-      const isOld = sample.timestampMs <= this.#takenMs;
+      const isOld = sample.timestampMs <= this.#lastTakenTimestampMs;
       const fault = isOld ? 'SeenBefore' : validateSample(sample, nowMs);
       if (fault === undefined && sample.timestampMs > knownUntilMs) {
         stillWaiting.push(sample);
         continue;
       }
-      if (fault === undefined) this.#takenMs = sample.timestampMs;
+      if (fault === undefined) this.#lastTakenTimestampMs = sample.timestampMs;
       use(sample, fault);
     }
     this.#waiting = stillWaiting;
@@ -64,10 +64,11 @@ export class MetricIntake {
 
 /** Timestamps have whole seconds, and clocks in a cluster differ a little. A later timestamp cannot be used yet. */
 const clockToleranceMs = 5000;
-/** Time that the history of connections covers, less a reserve. */
+/** The time that the history of connections covers, less a reserve. A sample whose window begins earlier is too old. */
 const maxAgeMs = 180_000;
 const minWindowMs = 5000;
 const maxWindowMs = 120_000;
+/** A longer window than `maxWindowMs` is shortened if it is at most this long, and rejected otherwise. */
 const maxStatedWindowMs = 600_000;
 /** More than any machine has. The capacity of the server is checked later. */
 const maxCores = 10_000;
@@ -85,8 +86,10 @@ function shortenWindow(sample: MetricSample): MetricSample {
 function validateSample(sample: MetricSample, nowMs: number): MetricRejection | undefined {
   const { timestampMs, windowMs, cpuCores, utilisation, memory, disk, processes, responseMs, failing } =
     sample;
-  const used = utilisation ?? cpuCores;
-  const values = [used, memory, disk, processes, responseMs, failing].filter((value) => value !== undefined);
+  const cpuUsage = utilisation ?? cpuCores;
+  const values = [cpuUsage, memory, disk, processes, responseMs, failing].filter(
+    (value) => value !== undefined,
+  );
   if (values.length === 0 || !Number.isFinite(timestampMs) || !Number.isFinite(windowMs)) return 'NotANumber';
   if (!values.every((value) => Number.isFinite(value))) return 'NotANumber';
   if (values.some((value) => value < 0)) return 'Negative';

@@ -15,23 +15,29 @@ export interface ConnectionFlow {
  * that a sync daemon copied counts once.
  */
 export class ServerConnections {
-  readonly #sources = new Map<string, Source>();
+  readonly #sources = new Map<string, CounterSource>();
 
   /**
-   * @param isOwn whether the reading is for the virtual service whose weights are computed
+   * @param isOfThisService whether the reading is for the virtual service whose weights are computed
    * @returns whether the reading is plausible
    */
-  add(reading: ConnectionReading, isOwn: boolean): boolean {
+  add(reading: ConnectionReading, isOfThisService: boolean): boolean {
     const key = `${reading.director} ${reading.virtualService ?? ''}`;
     const copies = reading.synchronisedConnections ?? 0;
-    const group =
+    const syncGroup =
       reading.syncGroup === undefined ? key : `${reading.syncGroup} ${reading.virtualService ?? ''} sync`;
     let source = this.#sources.get(key);
     if (source === undefined) {
-      source = { history: new ConnectionHistory(), isOwn, group, from: emptyPoint(), to: emptyPoint() };
+      source = {
+        history: new ConnectionHistory(),
+        isOfThisService,
+        syncGroup,
+        from: emptyPoint(),
+        to: emptyPoint(),
+      };
       this.#sources.set(key, source);
     }
-    source.group = group;
+    source.syncGroup = syncGroup;
     const active = reading.activeConnections - copies;
     return copies >= 0 && source.history.add(reading.atMs, reading.totalConnections, active);
   }
@@ -39,8 +45,8 @@ export class ServerConnections {
   /** The time of the last reading from any director for this virtual service. */
   get lastReadingMs(): number {
     let last = -Infinity;
-    for (const { history, isOwn } of this.#sources.values())
-      if (isOwn) last = Math.max(last, history.lastReadingMs);
+    for (const { history, isOfThisService } of this.#sources.values())
+      if (isOfThisService) last = Math.max(last, history.lastReadingMs);
     return last;
   }
 
@@ -54,9 +60,9 @@ export class ServerConnections {
   knownSpan(nowMs: number, scope: Scope): { readonly sinceMs: number; readonly untilMs: number } {
     let sinceMs = -Infinity;
     let untilMs = Infinity;
-    for (const { history, isOwn } of this.#sources.values()) {
-      if (!isOwn && scope === 'VirtualService') continue;
-      if (nowMs - history.lastReadingMs >= goneAfterMs) continue;
+    for (const { history, isOfThisService } of this.#sources.values()) {
+      if (!isOfThisService && scope === 'VirtualService') continue;
+      if (nowMs - history.lastReadingMs >= directorGoneAfterMs) continue;
       sinceMs = Math.max(sinceMs, history.knownSinceMs, history.interruptedAtMs);
       untilMs = Math.min(untilMs, history.knownUntilMs);
     }
@@ -66,14 +72,15 @@ export class ServerConnections {
   /** Connections that are active now. */
   activeNow(nowMs: number): number {
     return sumOverGroups(this.#sources.values(), 'VirtualService', ({ history }) =>
-      nowMs - history.lastReadingMs < goneAfterMs ? history.active : 0,
+      nowMs - history.lastReadingMs < directorGoneAfterMs ? history.active : 0,
     );
   }
 
   /** The active connections of the last readings, the newest first. */
   recentActive(nowMs: number): readonly number[] {
     const sources = [...this.#sources.values()].filter(
-      ({ isOwn, history }) => isOwn && nowMs - history.lastReadingMs < goneAfterMs,
+      ({ isOfThisService, history }) =>
+        isOfThisService && nowMs - history.lastReadingMs < directorGoneAfterMs,
     );
     if (sources.length <= 1) return sources[0]?.history.recentActive ?? [];
     const length = Math.min(...sources.map(({ history }) => history.recentActive.length));
@@ -88,12 +95,12 @@ export class ServerConnections {
    */
   flowBetween(fromMs: number, toMs: number, scope: Scope): ConnectionFlow | undefined {
     let arrivals = 0;
-    const usedSources: Source[] = [];
+    const usedSources: CounterSource[] = [];
     for (const source of this.#sources.values()) {
-      if (!source.isOwn && scope === 'VirtualService') continue;
+      if (!source.isOfThisService && scope === 'VirtualService') continue;
       const { history } = source;
-      const isSilent = toMs > history.lastReadingMs + goneAfterMs;
-      if (isSilent && fromMs > history.lastReadingMs + goneAfterMs) continue;
+      const isSilent = toMs > history.lastReadingMs + directorGoneAfterMs;
+      if (isSilent && fromMs > history.lastReadingMs + directorGoneAfterMs) continue;
       if (isSilent || history.knownSinceMs > fromMs) return undefined;
       if (history.interruptedAtMs > fromMs && history.interruptedAtMs - restartUncertaintyMs < toMs)
         return undefined;
@@ -106,7 +113,7 @@ export class ServerConnections {
     const activeAtEnd = sumOverGroups(usedSources, scope, ({ to }) => to.active);
     const activeGrowth = activeAtEnd - sumOverGroups(usedSources, scope, ({ from }) => from.active);
     // `area` is the integral of the active connections over time, in connection milliseconds.
-    const area = sumOverGroups(usedSources, scope, ({ from, to }) => to.area - from.area);
+    const area = sumOverGroups(usedSources, scope, ({ from, to }) => to.connectionMs - from.connectionMs);
     const spanMs = toMs - fromMs;
     return { spanMs, arrivals, completions: Math.max(0, arrivals - activeGrowth), meanActive: area / spanMs };
   }
@@ -116,40 +123,47 @@ export class ServerConnections {
 export type Scope = 'VirtualService' | 'Pod';
 
 /** The counters of one director for one virtual service. */
-interface Source {
+interface CounterSource {
   readonly history: ConnectionHistory;
-  readonly isOwn: boolean;
+  readonly isOfThisService: boolean;
   // Sources of one group have copies of each other's connections, made by the sync daemon.
-  group: string;
-  /** Reused, so that a tick over thousands of servers allocates nothing. */
+  syncGroup: string;
+  /**
+   * The counters at the start (`from`) and the end (`to`) of a span. The objects are reused, so that a pass over
+   * thousands of servers allocates nothing.
+   */
   readonly from: HistoryPoint;
   readonly to: HistoryPoint;
 }
 
 /** A director that has not reported for this long probably forwards no more connections. */
-const goneAfterMs = 10_000;
+const directorGoneAfterMs = 10_000;
 const forgetAfterMs = 300_000;
 /** The uncertainty of a counter restart, which happens at some time between two readings. */
 const restartUncertaintyMs = 10_000;
 
 /** Adds up a value over the sources. Within a sync group only the highest counts, because the others are copies. */
-function sumOverGroups(sources: Iterable<Source>, scope: Scope, value: (source: Source) => number): number {
+function sumOverGroups(
+  sources: Iterable<CounterSource>,
+  scope: Scope,
+  value: (source: CounterSource) => number,
+): number {
   let sum = 0;
   let groups: Map<string, number> | undefined;
-  let first: Source | undefined;
+  let first: CounterSource | undefined;
   for (const source of sources) {
-    if (!source.isOwn && scope === 'VirtualService') continue;
+    if (!source.isOfThisService && scope === 'VirtualService') continue;
     const amount = value(source);
     // Nearly always there is one director; then a map would cost more than the rest of this function.
     if (first === undefined) [first, sum] = [source, amount];
     else {
-      groups ??= new Map([[first.group, sum]]);
-      groups.set(source.group, Math.max(groups.get(source.group) ?? 0, amount));
+      groups ??= new Map([[first.syncGroup, sum]]);
+      groups.set(source.syncGroup, Math.max(groups.get(source.syncGroup) ?? 0, amount));
     }
   }
   return groups === undefined ? sum : [...groups.values()].reduce((left, right) => left + right, 0);
 }
 
 function emptyPoint(): HistoryPoint {
-  return { atMs: 0, total: 0, active: 0, area: 0 };
+  return { atMs: 0, total: 0, active: 0, connectionMs: 0 };
 }

@@ -3,7 +3,7 @@ import { defaultWeight } from '../member/start-shares.ts';
 import type { PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
 import type { WeightedRealServer } from '../types.ts';
 import { weightReasons } from '../shares/weight-reasons.ts';
-import { wholeWeight } from '../shares/whole-weights.ts';
+import { toKernelWeight } from '../shares/whole-weights.ts';
 
 /**
  * Sets weights in proportion to the CPU limits of the pods and to the configured weights, without measuring anything.
@@ -25,15 +25,15 @@ export class CpuLimitWeights implements PolicyEngine {
     const sizes = servers.map(
       ({ configuredWeight = defaultWeight }, index) => configuredWeight * (cores[index] ?? typicalCores),
     );
-    const weights = keepRatios(sizes, this.#meanWeight);
+    const weights = scaleKeepingRatios(sizes, this.#meanWeight);
     for (const [index, member] of members.entries()) {
       // The trace holds the numbers behind the weight, for its explanation.
-      const { trace } = member;
-      trace.configured = shares.configured[index] ?? 1;
-      trace.start = (cores[index] ?? typicalCores) / typicalCores;
-      trace.exactWeight = weights[index] ?? this.#meanWeight;
-      trace.reason = cores[index] === undefined ? 'NoCPULimit' : 'CPULimit';
-      member.advisedWeight = wholeWeight(trace.exactWeight);
+      const { weightTrace } = member;
+      weightTrace.configured = shares.configured[index] ?? 1;
+      weightTrace.start = (cores[index] ?? typicalCores) / typicalCores;
+      weightTrace.exactWeight = weights[index] ?? this.#meanWeight;
+      weightTrace.reason = cores[index] === undefined ? 'NoCPULimit' : 'CPULimit';
+      member.advisedWeight = toKernelWeight(weightTrace.exactWeight);
     }
     const missingCount = members.length - knownCores.length;
     const isKnown = knownCores.length > 0;
@@ -43,7 +43,7 @@ export class CpuLimitWeights implements PolicyEngine {
     return {
       reason,
       isFromLoad: isKnown,
-      isPanic: false,
+      hasFewFreshMetrics: false,
       missing: { cpuLimits: !isKnown },
       message: `Weights: ${weightReasons[reason]}.${missingNote}`,
     };
@@ -60,7 +60,7 @@ function declaredCores(servers: readonly WeightedRealServer[]): readonly (number
  * Returns weights near `mean` with exactly the ratios of the sizes, if small integers can express them: 1, 2 and 4
  * cores become 4, 8 and 16. wrr needs that, because a server that gets 5 % more than it can handle never catches up.
  */
-export function keepRatios(sizes: readonly number[], mean: number): readonly number[] {
+export function scaleKeepingRatios(sizes: readonly number[], mean: number): readonly number[] {
   const parts = sizes.map((size) => Math.max(1, Math.round(size * partsPerUnit)));
   const divisor = parts.reduce(greatestCommonDivisor, 0);
   const sum = parts.reduce((total, part) => total + part, 0);

@@ -1,6 +1,6 @@
-import { capAtCompletions, computeBacklogFactor, saturatedBelow } from '../shares/backlog.ts';
+import { capAtCompletions, computeBacklogFactor, saturationThreshold } from '../shares/backlog.ts';
 import {
-  confirmedWithoutNoise,
+  denoisedConfirmedFraction,
   confirmShares,
   deferUnconfirmedGains,
   type PoolResponseTimes,
@@ -24,10 +24,10 @@ import {
   type ConnectionStats,
 } from '../shares/connection-stats.ts';
 import { HarmDetector } from '../shares/harm-detector.ts';
-import { takeMetrics, type WorkUnit } from '../shares/take-metrics.ts';
+import { learnFromMetrics, type WorkUnit } from '../shares/take-metrics.ts';
 import { setRelativeCapacities } from '../shares/relative-shares.ts';
 import { explainOutcome } from '../shares/weight-reasons.ts';
-import { chooseWeight, limitStep } from '../shares/whole-weights.ts';
+import { chooseWeight, limitShareStep } from '../shares/whole-weights.ts';
 
 export interface LoadBasedOptions {
   readonly policy: BasePolicy;
@@ -46,13 +46,13 @@ export interface LoadBasedOptions {
   readonly countsRequests: boolean;
   /** Whether the scheduler counts connections itself, and so sends fewer to a server that falls behind. */
   readonly countsConnections: boolean;
-  /** Whether the scheduler also counts closed connections, each as a small fraction of an open one. */
-  readonly countsClosed: boolean;
+  /** Whether the scheduler also counts closed connections, each as a small fraction of an open one, as `wlc` does. */
+  readonly countsInactive: boolean;
 }
 
 /**
  * The policies CapacityEstimate and InFlight. The pool is the servers of one virtual service. A share is a weight
- * relative to the mean of the pool. Each step computes these fields of each server's `trace`:
+ * relative to the mean of the pool. Each step computes these fields of each server's `weightTrace`:
  *
  * - `start`: the share before any load is known.
  * - `relative`: connections completed per CPU, times the cores that count (the start share until that is known).
@@ -97,14 +97,14 @@ export class LoadBasedWeights implements PolicyEngine {
   step(pool: Pool, nowMs: number, elapsedMs: number): PolicyOutcome {
     this.#firstStepMs ??= nowMs;
     const { members } = pool;
-    const { hasMetrics, countsConnections, countsClosed } = this.#options;
+    const { hasMetrics, countsConnections, countsInactive } = this.#options;
     if (pool.isEdited === true) applyEditedWeights(pool);
     const measuredStats = this.#measure(members, nowMs);
     // `steps` is the elapsed time in usual periods. After a pause of the controller, it counts as at most three.
     const steps = Math.min(3, elapsedMs / usualPeriodMs);
     const connectionStats = this.#fastFailureDetector.evaluate(members, measuredStats, steps);
     this.#chooseUnit(members, connectionStats);
-    if (hasMetrics) takeMetrics(pool, nowMs, this.#unit);
+    if (hasMetrics) learnFromMetrics(pool, nowMs, this.#unit);
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
     const responseTimes = collectResponseTimes(members, connectionStats, {
       nowMs,
@@ -112,26 +112,27 @@ export class LoadBasedWeights implements PolicyEngine {
     });
     this.#cpuLimitTrust.learn(pool, responseTimes, steps);
     fadeFallbackShares(pool, connectionStats, hasMetrics, elapsedMs);
-    const ignoredLogRatio = countsClosed && responseTimes.areLong ? ignoredIfLong[this.#unit] : 0;
-    setRelativeCapacities(pool, nowMs, this.#cpuLimitTrust.usableFractions(pool), ignoredLogRatio);
+    const deadBandLogRatio = countsInactive && responseTimes.areLong ? longConnectionDeadBand[this.#unit] : 0;
+    setRelativeCapacities(pool, nowMs, this.#cpuLimitTrust.usableFractions(pool), deadBandLogRatio);
     deferUnconfirmedGains(members);
-    const isHarmful = this.#harmDetector.evaluate(members, nowMs);
+    const isHarmful = this.#harmDetector.shouldUseStartWeights(members, nowMs);
     const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
-    const hasReadings = nowMs - lastReadingMs < silentAfterMs;
+    const hasConnectionCounts = nowMs - lastReadingMs < readingTimeoutMs;
     const isIdle = (poolUtilisation(members) ?? 1) < idleUtilisation && !hasSlowServer(connectionStats);
-    if (hasReadings) this.#setFactors(members, connectionStats, { nowMs, steps, isIdle, responseTimes });
+    if (hasConnectionCounts)
+      this.#setFactors(members, connectionStats, { nowMs, steps, isIdle, responseTimes });
     else forgetFactors(members);
-    const isUnverifiable = hasReadings && this.#isUnverifiable(responseTimes, connectionStats, nowMs);
+    const isUnverifiable = hasConnectionCounts && this.#isUnverifiable(responseTimes, connectionStats, nowMs);
     if (isHarmful || isUnverifiable) returnToStart(members);
     const catchUpMs = countsConnections
-      ? catchUpTime(connectionStats, countsClosed ? closedEquivalentMs : 0)
+      ? catchUpTime(connectionStats, countsInactive ? closedEquivalentMs : 0)
       : 0;
     this.#setShares(pool, { nowMs, elapsedMs, steps, isIdle, catchUpMs });
     const minRelativeChange = this.#mayWrite(connectionStats, nowMs) ? minChange(catchUpMs) : Infinity;
     for (const member of members) if (chooseWeight(member, minRelativeChange)) this.#writtenMs = nowMs;
     return explainOutcome(members, {
       ...freshness,
-      hasReadings,
+      hasConnectionCounts,
       isIdle,
       isUnverifiable,
       isHarmful,
@@ -143,8 +144,8 @@ export class LoadBasedWeights implements PolicyEngine {
     const { countsRequests, countsConnections, hasKernelChecks } = this.#options;
     const connectionStats = members.map((member) => measureConnections(member, nowMs));
     if (countsRequests) return connectionStats;
-    const probes = hasKernelChecks ? [] : members.map(({ checkTimes }) => checkTimes.meanMs(nowMs));
-    return this.#idleConnections.subtract(members, connectionStats, probes, nowMs, countsConnections);
+    const checkTimesMs = hasKernelChecks ? [] : members.map(({ checkTimes }) => checkTimes.meanMs(nowMs));
+    return this.#idleConnections.subtract(members, connectionStats, checkTimesMs, nowMs, countsConnections);
   }
 
   /**
@@ -182,16 +183,17 @@ export class LoadBasedWeights implements PolicyEngine {
     const completions = sum(connectionStats.map((stats) => stats.completionsPerSecond));
     const active = sum(connectionStats.map((stats) => stats.active));
     if (active === 0) return;
-    const seconds = active / completions;
+    const meanConnectionSeconds = active / completions;
     const isLong =
-      seconds > longLivedSeconds || (seconds > shortLivedSeconds && this.#unit !== 'Completions');
+      meanConnectionSeconds > longLivedSeconds ||
+      (meanConnectionSeconds > shortLivedSeconds && this.#unit !== 'Completions');
     const unit = isLong ? 'ConnectionSeconds' : 'Completions';
     if (unit === this.#unit) return;
     this.#unit = unit;
     for (const member of members) {
       // The share from the old unit applies until there is an estimate in the new one. A server that had no estimate
       // keeps the share from its weight in the kernels.
-      if (member.trace.estimate !== undefined) member.fallbackShare = member.trace.relative;
+      if (member.weightTrace.estimate !== undefined) member.fallbackShare = member.weightTrace.relative;
       member.learner.reset();
       member.backoffFactor = 1;
     }
@@ -203,24 +205,24 @@ export class LoadBasedWeights implements PolicyEngine {
     connectionStats: readonly ConnectionStats[],
     { nowMs, steps, isIdle, responseTimes }: StepObservations,
   ): void {
-    const { countsConnections, countsClosed } = this.#options;
+    const { countsConnections, countsInactive } = this.#options;
     const poolTimes = summarizeConnectionTimes(connectionStats);
     const saturated = new Set<number>();
     // Connections that clients keep open do not show how busy a server is.
     const isLoadHidden = poolTimes === undefined || this.#unit !== 'Completions';
     for (const [index, member] of members.entries()) {
-      const { trace } = member;
+      const { weightTrace } = member;
       const stats = connectionStats[index];
       if (stats === undefined) continue;
-      trace.connectionTimeMs = stats.connectionTimeMs;
-      trace.typicalConnectionTimeMs = poolTimes?.typicalMs;
-      trace.active = stats.active;
+      weightTrace.connectionTimeMs = stats.connectionTimeMs;
+      weightTrace.typicalConnectionTimeMs = poolTimes?.typicalMs;
+      weightTrace.active = stats.active;
       member.isProvenFast ||= !isLoadHidden && isAsFastAsOthers(stats, poolTimes);
-      trace.arrivalsPerSecond = stats.arrivalsPerSecond;
+      weightTrace.arrivalsPerSecond = stats.arrivalsPerSecond;
       // wlc and sed react to a backlog themselves, with the next connection.
       const ignoresBacklog = isLoadHidden || countsConnections;
-      trace.drain = ignoresBacklog ? 1 : computeBacklogFactor(stats, timeWithoutBacklog(poolTimes));
-      if (trace.drain < saturatedBelow) saturated.add(index);
+      weightTrace.drain = ignoresBacklog ? 1 : computeBacklogFactor(stats, timeWithoutBacklog(poolTimes));
+      if (weightTrace.drain < saturationThreshold) saturated.add(index);
       else if (hasTrustedCapacity(member)) member.backoffFactor *= trustedRecovery ** steps;
       else if (!isLoadHidden && hasHeadroom(stats.connectionTimeMs, poolTimes))
         member.backoffFactor *= backoffRecovery ** (steps * certaintyOf(stats));
@@ -229,14 +231,16 @@ export class LoadBasedWeights implements PolicyEngine {
     const isSteady = !isIdle && members.every((member) => rampOf(member, nowMs) === 1);
     if (isSteady) {
       const ageMs = nowMs - (this.#firstStepMs ?? nowMs);
-      const hasIdleConnections = countsClosed && this.#idleConnections.hasManyIdle;
+      const hasIdleConnections = countsInactive && this.#idleConnections.hasManyIdle;
       confirmShares(members, responseTimes, { steps, ageMs, countsConnections, hasIdleConnections });
     }
     // Small corrections are ignored as noise only under a scheduler like wlc. Other schedulers need every correction,
     // and while a server fails fast, none of them is due to chance.
-    const ignoresNoise = countsClosed && !members.some(({ isFailingFast }) => isFailingFast);
+    const ignoresNoise = countsInactive && !members.some(({ isFailingFast }) => isFailingFast);
     for (const member of members)
-      member.trace.confirmed = ignoresNoise ? confirmedWithoutNoise(member) : member.confirmedFraction;
+      member.weightTrace.confirmed = ignoresNoise
+        ? denoisedConfirmedFraction(member)
+        : member.confirmedFraction;
     capAtCompletions(members, connectionStats, saturated);
     normalizeBackoffs(members, poolTimes !== undefined && hasHeadroom(poolTimes.typicalMs, poolTimes));
   }
@@ -247,32 +251,40 @@ export class LoadBasedWeights implements PolicyEngine {
     const { minPercent = 10, maxPercent = 400 } = policy;
     const ramps = members.map((member) => (directorsRamp ? 1 : rampOf(member, nowMs)));
     const highestRamp = Math.max(...ramps);
-    const correctionOf = ({ trace }: PoolMember): number => trace.backoff * trace.confirmed;
+    const correctionOf = ({ weightTrace }: PoolMember): number => weightTrace.backoff * weightTrace.confirmed;
     // Metrics lag, and may still show an idle pool when the first backlog appears.
-    const hasBacklog = members.some(({ trace }) => trace.drain < saturatedBelow);
+    const hasBacklog = members.some(({ weightTrace }) => weightTrace.drain < saturationThreshold);
     const mayKeepShares = isIdle && !hasBacklog && !this.#areSharesTemporary;
     if (!mayKeepShares)
       this.#areSharesTemporary = hasBacklog || members.some(({ isFailingFast }) => isFailingFast);
     const meanCorrection = sum(members.map(correctionOf)) / members.length;
     for (const member of members) {
-      const { trace } = member;
-      trace.factor = shares.base === 'Policy' ? trace.configured : 1;
-      trace.lowerLimit = (trace.start * trace.factor * minPercent) / 100;
-      trace.upperLimit = (trace.start * trace.factor * maxPercent) / 100;
+      const { weightTrace } = member;
+      weightTrace.factor = shares.base === 'Policy' ? weightTrace.configured : 1;
+      weightTrace.lowerLimit = (weightTrace.start * weightTrace.factor * minPercent) / 100;
+      weightTrace.upperLimit = (weightTrace.start * weightTrace.factor * maxPercent) / 100;
       const isHeld = mayKeepShares && member.currentShare !== undefined;
-      const product = (trace.relative * trace.factor * trace.drain * correctionOf(member)) / meanCorrection;
-      if (!isHeld) trace.wanted = clamp(product, trace.lowerLimit, trace.upperLimit);
-      const { currentShare = trace.wanted } = member;
+      const product =
+        (weightTrace.relative * weightTrace.factor * weightTrace.drain * correctionOf(member)) /
+        meanCorrection;
+      if (!isHeld) weightTrace.wanted = clamp(product, weightTrace.lowerLimit, weightTrace.upperLimit);
+      const { currentShare = weightTrace.wanted } = member;
       const nextShare =
-        trace.wanted + (currentShare - trace.wanted) * Math.exp(-elapsedMs / Math.max(1, catchUpMs));
-      member.currentShare = limitStep(member.currentShare, nextShare, steps, trace.drain < saturatedBelow);
+        weightTrace.wanted +
+        (currentShare - weightTrace.wanted) * Math.exp(-elapsedMs / Math.max(1, catchUpMs));
+      member.currentShare = limitShareStep(
+        member.currentShare,
+        nextShare,
+        steps,
+        weightTrace.drain < saturationThreshold,
+      );
     }
     for (const [index, member] of members.entries()) {
-      const { trace } = member;
+      const { weightTrace } = member;
       // If all servers are new, none can take load from the others.
-      trace.ramp = (ramps[index] ?? 1) / highestRamp;
-      trace.level = (member.currentShare ?? 1) * trace.ramp;
-      trace.exactWeight = trace.level * meanWeight;
+      weightTrace.ramp = (ramps[index] ?? 1) / highestRamp;
+      weightTrace.level = (member.currentShare ?? 1) * weightTrace.ramp;
+      weightTrace.exactWeight = weightTrace.level * meanWeight;
     }
   }
 }
@@ -295,7 +307,7 @@ function catchUpTime(connectionStats: readonly ConnectionStats[], closedMs: numb
 
 /** The smallest relative change that is written: a tenth, or less if a change attracts new connections for long. */
 function minChange(catchUpMs: number): number {
-  return Math.min(usualChange, Math.max(minWrittenChange, maxCatchUpMs / catchUpMs));
+  return Math.min(usualMinChange, Math.max(minWrittenChange, maxCatchUpMs / catchUpMs));
 }
 
 interface StepObservations {
@@ -324,11 +336,11 @@ function areKeptOpen(connectionStats: readonly ConnectionStats[], ageMs: number)
 
 /**
  * Makes a configured weight that the user has edited take effect at once, without confirmation by response times and
- * without small steps. `claimedShare` is the share that a server would have without that confirmation.
+ * without small steps. `lastUnconfirmedShare` is the share that a server would have without that confirmation.
  */
 function applyEditedWeights({ members, shares }: Pool): void {
   for (const member of members) {
-    member.currentShare = member.claimedShare = undefined;
+    member.currentShare = member.lastUnconfirmedShare = undefined;
     if (shares.base === 'Policy') continue;
     member.fallbackShare = undefined;
     // Without CPU limits, the capacities were learnt from CPU use divided by the old weights, so they are void.
@@ -337,8 +349,9 @@ function applyEditedWeights({ members, shares }: Pool): void {
 }
 
 /**
- * Fades the shares that were taken over from the kernel to the start shares. Such a weight may be that of a ramp, so it
- * must not last once the server can be measured.
+ * Moves each `fallbackShare` towards the start share. A server uses its fallback share until it has a capacity
+ * estimate, and that share may come from its weight in the kernel. The kernel's weight may have been lowered by a ramp,
+ * so it must not last once the server can be measured.
  */
 function fadeFallbackShares(
   { members, shares }: Pool,
@@ -348,8 +361,12 @@ function fadeFallbackShares(
 ): void {
   if (summarizeConnectionTimes(connectionStats) === undefined) return;
   for (const [index, member] of members.entries()) {
-    const { fallbackShare, trace } = member;
-    if (fallbackShare === undefined || trace.estimate !== undefined || (hasMetrics && !trace.isFresh))
+    const { fallbackShare, weightTrace } = member;
+    if (
+      fallbackShare === undefined ||
+      weightTrace.estimate !== undefined ||
+      (hasMetrics && !weightTrace.isFresh)
+    )
       continue;
     const start = shares.start[index] ?? 1;
     member.fallbackShare = start * (fallbackShare / start) ** Math.exp(-elapsedMs / fallbackFadeMs);
@@ -361,30 +378,30 @@ function fadeFallbackShares(
  * cannot be verified.
  */
 function returnToStart(members: readonly PoolMember[]): void {
-  for (const { trace } of members) {
-    trace.relative = trace.start * (1 - trace.failing);
-    trace.confirmed = trace.backoff = trace.drain = 1;
+  for (const { weightTrace } of members) {
+    weightTrace.relative = weightTrace.start * (1 - weightTrace.failing);
+    weightTrace.confirmed = weightTrace.backoff = weightTrace.drain = 1;
   }
 }
 
 /** When no director reports connections, fades the factors derived from them as fast as stale metrics fade. */
 function forgetFactors(members: readonly PoolMember[]): void {
-  for (const { trace, backoffFactor } of members) {
-    if (trace.fade === 0) continue;
-    trace.drain = 1;
-    trace.backoff = backoffFactor ** (1 - trace.fade);
+  for (const { weightTrace, backoffFactor } of members) {
+    if (weightTrace.fade === 0) continue;
+    weightTrace.drain = 1;
+    weightTrace.backoff = backoffFactor ** (1 - weightTrace.fade);
   }
 }
 
 const usualPeriodMs = 5000;
-const usualChange = 0.1;
+const usualMinChange = 0.1;
 /** Smaller changes would cause too many writes. */
 const minWrittenChange = 0.03;
 /** The number of `wrr` rounds that must pass between two writes, counted at one connection for each server. */
 const roundsBetweenWrites = 10;
 /**
- * Changes are written in steps so small that each attracts only as many connections as the server usually gets in this
- * time.
+ * A higher weight attracts extra connections until the server has caught up. Weights therefore change in steps so small
+ * that each attracts only as many connections as the server usually gets in this time.
  */
 const maxCatchUpMs = 500;
 /**
@@ -392,25 +409,34 @@ const maxCatchUpMs = 500;
  * connection of this duration.
  */
 const closedEquivalentMs = 120_000 / 256;
-/** This floor keeps a share from taking longer to rise than closed connections are counted. */
+/**
+ * The minimum time for which `catchUpTime` takes a connection to be open. With a shorter time, a share would take
+ * longer to rise than the 120 s for which closed connections are counted.
+ */
 const minOpenMs = 2;
 /**
  * With long connections, a capacity that differs from the start share by less than this log ratio hardly counts,
  * because a few percent of weight would divert all new connections. The keys are the units of work.
  */
-const ignoredIfLong = { Completions: 0.3, ConnectionSeconds: 0.18 };
+const longConnectionDeadBand = { Completions: 0.3, ConnectionSeconds: 0.18 };
 /** Without a reading of connections for this long, no director counts as reporting. */
-const silentAfterMs = 15_000;
+const readingTimeoutMs = 15_000;
 /** Two thresholds give hysteresis, so that a pool near one does not keep changing its unit and losing its estimates. */
 const longLivedSeconds = 30;
 const shortLivedSeconds = 15;
-/** Below this, CPU use does not come from requests, and better weights would not help. */
+/**
+ * Below this CPU utilisation, a pool counts as idle: its CPU use does not come from requests, and better weights would
+ * not help.
+ */
 const idleUtilisation = 0.1;
 const fallbackFadeMs = 120_000;
 const rampMs = 60_000;
 /** The ramp time of a server that responds as fast as the others. */
 const provenRampMs = 20_000;
-/** With a lower start, the other servers would have to carry a rollout, in which many servers are new at once. */
+/**
+ * The fraction of its share with which a new server begins. With a lower one, the other servers would have to carry a
+ * rollout, in which many servers are new at once.
+ */
 const initialRamp = 0.5;
 const minBackoff = 0.1;
 /**
@@ -422,8 +448,8 @@ const backoffRecovery = 1.03;
 const trustedRecovery = 1.1;
 
 /** Whether a server's metrics show its spare capacity. CPU use in cores does not, unless a limit is declared. */
-function hasTrustedCapacity({ trace, lastUtilisation }: PoolMember): boolean {
-  return trace.isFresh && trace.estimate !== undefined && lastUtilisation !== undefined;
+function hasTrustedCapacity({ weightTrace, lastUtilisation }: PoolMember): boolean {
+  return weightTrace.isFresh && weightTrace.estimate !== undefined && lastUtilisation !== undefined;
 }
 
 /**
@@ -439,7 +465,7 @@ function normalizeBackoffs(members: readonly PoolMember[], hasHeadroom: boolean)
   const largest = Math.max(...members.map(({ backoffFactor }) => backoffFactor));
   for (const member of members) {
     member.backoffFactor = clamp(member.backoffFactor / largest, minBackoff, 1);
-    member.trace.backoff = member.backoffFactor;
+    member.weightTrace.backoff = member.backoffFactor;
   }
 }
 
@@ -450,7 +476,7 @@ function rampOf({ rampSinceMs, isProvenFast }: PoolMember, nowMs: number): numbe
 
 function poolUtilisation(members: readonly PoolMember[]): number | undefined {
   const known = members.filter(
-    ({ trace, lastUtilisation }) => trace.isFresh && lastUtilisation !== undefined,
+    ({ weightTrace, lastUtilisation }) => weightTrace.isFresh && lastUtilisation !== undefined,
   );
   if (known.length === 0) return undefined;
   return sum(known.map(({ lastUtilisation }) => lastUtilisation ?? 0)) / known.length;

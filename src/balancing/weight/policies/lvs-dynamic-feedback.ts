@@ -1,10 +1,10 @@
 import { measureFreshness } from '../member/freshness.ts';
 import type { PoolMember, PolicyEngine, PolicyOutcome, Pool } from '../member/member.ts';
-import { completeLoadShares, type LoadShares, type LvsDynamicFeedbackPolicy } from '../policy.ts';
+import { completeLoadCoefficients, type LoadCoefficients, type LvsDynamicFeedbackPolicy } from '../policy.ts';
 import { defaultWeight } from '../member/start-shares.ts';
-import { takeMetrics } from '../shares/take-metrics.ts';
+import { learnFromMetrics } from '../shares/take-metrics.ts';
 import { explainOutcome } from '../shares/weight-reasons.ts';
-import { wholeWeight } from '../shares/whole-weights.ts';
+import { toKernelWeight } from '../shares/whole-weights.ts';
 
 /**
  * The formula that the authors of LVS published for their monitor daemon. Each input of a server is scaled so that 1 is
@@ -20,8 +20,8 @@ import { wholeWeight } from '../shares/whole-weights.ts';
 export class LvsDynamicFeedback implements PolicyEngine {
   readonly periodMs: number;
   readonly #policy: LvsDynamicFeedbackPolicy;
-  readonly #coefficients: LoadShares;
-  readonly #fixedMean: number | undefined;
+  readonly #coefficients: LoadCoefficients;
+  readonly #fixedMeanWeight: number | undefined;
   #meanWeight = defaultWeight;
   #firstStepMs: number | undefined;
   #lastChangeMs = -Infinity;
@@ -29,8 +29,8 @@ export class LvsDynamicFeedback implements PolicyEngine {
   /** @param fixedMean the mean of the start weights; if undefined, the mean of the configured weights */
   constructor(policy: LvsDynamicFeedbackPolicy, fixedMean: number | undefined) {
     this.#policy = policy;
-    this.#coefficients = completeLoadShares(policy.shares);
-    this.#fixedMean = fixedMean;
+    this.#coefficients = completeLoadCoefficients(policy.shares);
+    this.#fixedMeanWeight = fixedMean;
     this.periodMs = policy.periodMs ?? 10_000;
   }
 
@@ -38,8 +38,8 @@ export class LvsDynamicFeedback implements PolicyEngine {
     this.#firstStepMs ??= nowMs;
     const { members, shares } = pool;
     const configured = members.map(({ server }) => server.configuredWeight ?? defaultWeight);
-    this.#meanWeight = this.#fixedMean ?? meanOf(configured) ?? defaultWeight;
-    takeMetrics(pool, nowMs, 'Completions');
+    this.#meanWeight = this.#fixedMeanWeight ?? meanOf(configured) ?? defaultWeight;
+    learnFromMetrics(pool, nowMs, 'Completions');
     const freshness = measureFreshness(members, nowMs, this.#firstStepMs);
     const arrivals = members.map((member) => this.#arrivals(member, nowMs));
     const means: PoolMeans = {
@@ -52,28 +52,28 @@ export class LvsDynamicFeedback implements PolicyEngine {
     for (const [index, member] of members.entries()) {
       // The trace holds the numbers behind the weight, for its explanation. `start` is the server's weight before any
       // load is known, relative to the mean.
-      const { trace } = member;
-      trace.start = shares.start[index] ?? 1;
-      trace.configured = shares.configured[index] ?? 1;
-      trace.active = member.connections.activeNow(nowMs);
-      trace.arrivalsPerSecond = ((arrivals[index] ?? 0) * 1000) / this.periodMs;
-      trace.loads = this.#loads(member, arrivals[index], means);
-      trace.aggregateLoad = trace.isFresh ? aggregate(trace.loads) : undefined;
-      trace.estimate = trace.aggregateLoad;
+      const { weightTrace } = member;
+      weightTrace.start = shares.start[index] ?? 1;
+      weightTrace.configured = shares.configured[index] ?? 1;
+      weightTrace.active = member.connections.activeNow(nowMs);
+      weightTrace.arrivalsPerSecond = ((arrivals[index] ?? 0) * 1000) / this.periodMs;
+      weightTrace.loads = this.#loads(member, arrivals[index], means);
+      weightTrace.aggregateLoad = weightTrace.isFresh ? aggregate(weightTrace.loads) : undefined;
+      weightTrace.estimate = weightTrace.aggregateLoad;
       this.#updateWeight(member, isDue);
     }
     const lastReadingMs = Math.max(...members.map(({ connections }) => connections.lastReadingMs));
-    const hasReadings = nowMs - lastReadingMs < 15_000;
+    const hasConnectionCounts = nowMs - lastReadingMs < 15_000;
     return explainOutcome(members, {
       ...freshness,
-      hasReadings,
+      hasConnectionCounts,
       isIdle: false,
       isUnverifiable: false,
       isHarmful: false,
       hasMetrics: true,
       lacksLimits:
         this.#coefficients.cpu > 0 &&
-        members.some((member) => member.trace.isFresh && member.lastUtilisation === undefined),
+        members.some((member) => member.weightTrace.isFresh && member.lastUtilisation === undefined),
     });
   }
 
@@ -83,12 +83,12 @@ export class LvsDynamicFeedback implements PolicyEngine {
   }
 
   #loads(
-    { lastSample, lastUtilisation, trace }: PoolMember,
+    { lastSample, lastUtilisation, weightTrace }: PoolMember,
     arrivals: number | undefined,
     means: PoolMeans,
   ): LoadInputs {
     const { input, cpu, disk, memory, processes, response } = this.#coefficients;
-    if (!trace.isFresh || lastSample === undefined) return [];
+    if (!weightTrace.isFresh || lastSample === undefined) return [];
     const all: [string, number | undefined, number][] = [
       ['new connections', ratio(arrivals, means.arrivals), input],
       ['CPU', lastUtilisation, cpu],
@@ -103,28 +103,30 @@ export class LvsDynamicFeedback implements PolicyEngine {
   }
 
   #updateWeight(member: PoolMember, isDue: boolean): void {
-    const { trace } = member;
+    const { weightTrace } = member;
     const { gain = 5, target = 0.95, scale = 10, floor = 1, threshold = 1 } = this.#policy;
-    const startWeight = trace.start * this.#meanWeight;
-    trace.lowerLimit = floor * startWeight;
-    trace.upperLimit = scale * startWeight;
+    const startWeight = weightTrace.start * this.#meanWeight;
+    weightTrace.lowerLimit = floor * startWeight;
+    weightTrace.upperLimit = scale * startWeight;
     // In this policy, `currentShare` holds the unrounded weight.
     const oldWeight = member.currentShare ?? member.server.effectiveWeight ?? startWeight;
     const step =
-      trace.aggregateLoad === undefined || !isDue ? 0 : gain * Math.cbrt(target - trace.aggregateLoad);
-    if (isDue) trace.weightChange = step;
+      weightTrace.aggregateLoad === undefined || !isDue
+        ? 0
+        : gain * Math.cbrt(target - weightTrace.aggregateLoad);
+    if (isDue) weightTrace.weightChange = step;
     const steppedWeight = oldWeight + step;
     // While metrics are stale, `fade` goes from 0 to 1, and the weight returns to the start weight.
-    const fadedWeight = steppedWeight + (startWeight - steppedWeight) * trace.fade;
-    member.currentShare = Math.min(trace.upperLimit, Math.max(trace.lowerLimit, fadedWeight));
-    trace.level = member.currentShare / this.#meanWeight;
-    trace.exactWeight = member.currentShare;
+    const fadedWeight = steppedWeight + (startWeight - steppedWeight) * weightTrace.fade;
+    member.currentShare = Math.min(weightTrace.upperLimit, Math.max(weightTrace.lowerLimit, fadedWeight));
+    weightTrace.level = member.currentShare / this.#meanWeight;
+    weightTrace.exactWeight = member.currentShare;
     const currentWeight = member.advisedWeight ?? member.server.effectiveWeight;
-    const isMoved =
+    const needsNewWeight =
       currentWeight === undefined ||
       currentWeight < 1 ||
       Math.abs(member.currentShare - currentWeight) > threshold;
-    member.advisedWeight = isMoved ? wholeWeight(member.currentShare) : currentWeight;
+    member.advisedWeight = needsNewWeight ? toKernelWeight(member.currentShare) : currentWeight;
   }
 }
 
@@ -133,7 +135,7 @@ interface PoolMeans {
   readonly responseMs: number | undefined;
 }
 
-type LoadInputs = PoolMember['trace']['loads'];
+type LoadInputs = PoolMember['weightTrace']['loads'];
 
 /** Returns the aggregate load: the mean of the inputs, weighted by their coefficients. */
 function aggregate(loads: LoadInputs): number | undefined {

@@ -13,7 +13,7 @@ export class StaticWeights implements PolicyEngine {
     this.#outcome = {
       reason: isBlocked ? 'SchedulerIgnoresWeights' : 'Configured',
       isFromLoad: false,
-      isPanic: false,
+      hasFewFreshMetrics: false,
       message: isBlocked
         ? `Weights do not follow the load: ${blocker}.`
         : 'The policy is Static, so the configured weights are used.',
@@ -22,8 +22,9 @@ export class StaticWeights implements PolicyEngine {
 
   step({ members, shares }: Pool): PolicyOutcome {
     for (const [index, member] of members.entries()) {
-      member.trace.reason = this.#outcome.reason;
-      member.trace.configured = shares.configured[index] ?? 1;
+      // `weightTrace` records how the weight of a server came about.
+      member.weightTrace.reason = this.#outcome.reason;
+      member.weightTrace.configured = shares.configured[index] ?? 1;
       member.advisedWeight = member.server.configuredWeight ?? defaultWeight;
     }
     return this.#outcome;

@@ -22,7 +22,7 @@ export function computeBacklogFactor(stats: ConnectionStats, typicalMs: number):
   // Requests that finish between two readings give no time to compare.
   if (connectionTimeMs === undefined || connectionTimeMs <= 0 || completionsPerSecond <= 0) return 1;
   // A few connections can overlap by chance.
-  if (active <= fewConnections) return 1;
+  if (active <= maxChanceOverlap) return 1;
   const backlogSeconds = active / completionsPerSecond - (2 * typicalMs) / 1000;
   // If requests themselves take seconds, the limit is a number of requests and not a time.
   const withinSeconds = Math.max(minCatchUpSeconds, (5 * typicalMs) / 1000);
@@ -40,20 +40,21 @@ export function computeBacklogFactor(stats: ConnectionStats, typicalMs: number):
  */
 const minCatchUpSeconds = 5;
 const minFactorByBacklogTime = 0.1;
-const fewConnections = 4;
+const maxChanceOverlap = 4;
 /**
  * Only beyond this multiple of the typical time is there a backlog. In a busy pool, connections stay twice as long at
  * one server as at another by chance.
  */
 const backlogRatio = 3;
 const minFactorByConnectionTime = 0.5;
-/** A server for which `computeBacklogFactor` gives less than this works at full capacity. */
-export const saturatedBelow = 0.9;
+/** A server counts as saturated (working at full capacity) if `computeBacklogFactor` gives less than this. */
+export const saturationThreshold = 0.9;
 
 /**
- * Lowers `backoffFactor` of saturated members so that each gets no more than it completes. The factor multiplies
- * `trace.relative`, the share from the server's estimated capacity. It is computed from the server's fraction of all
- * arrivals, and not lowered by a step in each call, so using the same measurements twice does no harm.
+ * Lowers `backoffFactor` of saturated members so that each gets no more connections than it completes. That factor
+ * multiplies `weightTrace.relative`, the share that follows from the server's estimated capacity.
+ * The factor is computed from the server's fraction of all arrivals, and is not lowered by a step in each call. So
+ * using the same measurements twice does no harm.
  * @param saturated the indexes of the members that work at full capacity
  */
 export function capAtCompletions(
@@ -66,15 +67,15 @@ export function capAtCompletions(
   const share = (index: number): number => (connectionStats[index]?.completionsPerSecond ?? 0) / arrivals;
   const saturatedShare = sum([...saturated].map(share));
   let shareOfOthers = 0;
-  for (const [index, { trace, backoffFactor }] of members.entries())
-    if (!saturated.has(index)) shareOfOthers += trace.relative * backoffFactor;
+  for (const [index, { weightTrace, backoffFactor }] of members.entries())
+    if (!saturated.has(index)) shareOfOthers += weightTrace.relative * backoffFactor;
   // If nearly all servers have a backlog, moving load between them does not help.
   if (saturatedShare > maxSaturatedShare || shareOfOthers <= 0) return;
   for (const index of saturated) {
     const member = members[index];
     if (member === undefined) continue;
     const cappedShare = (share(index) / (1 - saturatedShare)) * shareOfOthers;
-    const maxBackoff = cappedShare / Math.max(1e-9, member.trace.relative);
+    const maxBackoff = cappedShare / Math.max(1e-9, member.weightTrace.relative);
     if (maxBackoff < member.backoffFactor)
       member.backoffFactor = Math.max(maxBackoff, member.backoffFactor / 4);
   }

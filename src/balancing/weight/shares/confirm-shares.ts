@@ -40,27 +40,32 @@ export function confirmShares(
   { connections, probes, areLong }: PoolResponseTimes,
   { steps, ageMs, countsConnections, hasIdleConnections }: ConfirmOptions,
 ): void {
-  const times = connections ?? [];
-  const typicalMs = quantile(times.map(msOf), median);
-  const shortMs = countsConnections ? quantile(times.map(msOf), lowerQuartile) : typicalMs;
+  const connectionTimes = connections ?? [];
+  const typicalMs = quantile(connectionTimes.map(msOf), median);
+  const largeShareReferenceMs = countsConnections
+    ? quantile(connectionTimes.map(msOf), lowerQuartile)
+    : typicalMs;
   const typicalProbeMs = quantile(probes.map(msOf), median);
   const startupGain = countsConnections ? 1 + initialStartupGain * Math.exp(-ageMs / startupMs) : 1;
-  const adaptationRate = steps * (countsConnections || areLong ? startupGain : wrrDamping(times));
+  const adaptationRate = steps * (countsConnections || areLong ? startupGain : wrrDamping(connectionTimes));
   const minFactor = countsConnections ? minFallIfCounted ** startupGain : minFallFactor;
-  const meanArrivals = sum(members.map(({ trace }) => trace.arrivalsPerSecond)) / members.length;
+  const meanArrivals = sum(members.map(({ weightTrace }) => weightTrace.arrivalsPerSecond)) / members.length;
   for (const [index, member] of members.entries()) {
     const { currentShare = 1 } = member;
     // All differences below are logarithms of ratios, so 0 means equal.
     const allowedSlowness = Math.log(tolerance * Math.max(1, 1 / currentShare));
     const probeSlowness = logTimeRatio(probes[index]?.ms, typicalProbeMs);
     const probeExcess = probeSlowness - allowedSlowness;
-    const { ms, sampleCount = 0 } = times[index] ?? {};
+    const { ms, sampleCount = 0 } = connectionTimes[index] ?? {};
     // A single health check is noisy, so connections count more if there are enough of them.
     const trust = sampleCount / (sampleCount + samplesForHalfTrust);
     // On a slow CPU each request takes longer, which the server's capacity estimate already reflects.
-    const cpuCorrection = Math.min(0, Math.log(member.trace.speed));
-    const referenceMs = Math.max(currentShare > largeShare ? shortMs : typicalMs, timeByChance(times[index]));
-    const connectionSlowness = logTimeRatio(ms, referenceMs, usualDistanceMs) + cpuCorrection;
+    const cpuCorrection = Math.min(0, Math.log(member.weightTrace.speed));
+    const referenceMs = Math.max(
+      currentShare > largeShare ? largeShareReferenceMs : typicalMs,
+      timeByChance(connectionTimes[index]),
+    );
+    const connectionSlowness = logTimeRatio(ms, referenceMs, crossZoneDelayMs) + cpuCorrection;
     // How much slower the server is than allowed; negative if it is faster.
     const excess =
       connections === undefined
@@ -68,15 +73,18 @@ export function confirmShares(
         : Math.max(
             // If few connections were seen, fast health checks are enough for a share to recover.
             trust * (connectionSlowness - allowedSlowness) + (1 - trust) * Math.min(0, probeExcess),
-            Math.min(probeExcess - probeMargin, slowestPossible(times[index], typicalMs) - allowedSlowness),
+            Math.min(
+              probeExcess - probeMargin,
+              maxLogSlowness(connectionTimes[index], typicalMs) - allowedSlowness,
+            ),
             areLong && probeExcess > 0 ? longLivedGain * probeExcess : -Infinity,
           );
     // Without fresh metrics, weights stop rising.
-    const hasStaleMetrics = member.lastSample !== undefined && !member.trace.isFresh;
+    const hasStaleMetrics = member.lastSample !== undefined && !member.weightTrace.isFresh;
     // If idle connections are spread unevenly, wlc sends too many new ones to a server that has few. That server's
     // slowness says nothing of its capacity.
     const getsExcessArrivals =
-      hasIdleConnections && member.trace.arrivalsPerSecond > Math.max(1, currentShare) * meanArrivals;
+      hasIdleConnections && member.weightTrace.arrivalsPerSecond > Math.max(1, currentShare) * meanArrivals;
     const maxFactor = hasStaleMetrics ? 1 : maxRiseFactor;
     member.confirmedFraction *= clamp(
       Math.exp(-gain * adaptationRate * excess),
@@ -84,7 +92,7 @@ export function confirmShares(
       maxFactor,
     );
     // `start` is the share before any load is known, and `relative` the share that the metrics suggest.
-    const { start, relative } = member.trace;
+    const { start, relative } = member.weightTrace;
     member.confirmedFraction = Math.max(
       member.confirmedFraction,
       minConfirmed * Math.min(1, start / relative),
@@ -103,8 +111,8 @@ export function confirmShares(
  */
 function updateDistrust(member: PoolMember, logSlowness: number, steps: number): void {
   // `cost` is the CPU that a connection takes according to the metric, as a multiple of the typical.
-  const cost = Math.log(member.trace.cost);
-  const missingSlowness = minVisibleCost * cost - logSlowness;
+  const logCost = Math.log(member.weightTrace.cost);
+  const missingSlowness = minVisibleCost * logCost - logSlowness;
   member.metricDistrust = Math.min(
     1,
     Math.max(0, member.metricDistrust + distrustGain * steps * missingSlowness),
@@ -115,8 +123,8 @@ function updateDistrust(member: PoolMember, logSlowness: number, steps: number):
  * Returns `confirmedFraction` without its noise. Among equal servers, chance lowers it a little, which must not move
  * weights.
  */
-export function confirmedWithoutNoise({ confirmedFraction, trace }: PoolMember): number {
-  const isTypical = Math.abs(trace.relative / trace.start - 1) < noiseBand;
+export function denoisedConfirmedFraction({ confirmedFraction, weightTrace }: PoolMember): number {
+  const isTypical = Math.abs(weightTrace.relative / weightTrace.start - 1) < noiseBand;
   return isTypical
     ? Math.min(1, confirmedFraction + Math.max(0, confirmedFraction - (1 - 2 * noiseBand)))
     : confirmedFraction;
@@ -142,14 +150,14 @@ export interface ConfirmOptions {
  */
 export function deferUnconfirmedGains(members: readonly PoolMember[]): void {
   for (const member of members) {
-    const { relative, start } = member.trace;
+    const { relative, start } = member.weightTrace;
     const unconfirmedShare = Math.max(relative, start);
     // The first value comes from the weight in the kernels, or from the start share, and needs no confirmation.
     member.confirmedFraction = Math.min(
       1,
-      (member.confirmedFraction * (member.claimedShare ?? unconfirmedShare)) / unconfirmedShare,
+      (member.confirmedFraction * (member.lastUnconfirmedShare ?? unconfirmedShare)) / unconfirmedShare,
     );
-    member.claimedShare = unconfirmedShare;
+    member.lastUnconfirmedShare = unconfirmedShare;
   }
 }
 
@@ -159,7 +167,7 @@ export function deferUnconfirmedGains(members: readonly PoolMember[]): void {
  */
 function wrrDamping(times: readonly ResponseTime[]): number {
   const counts = times.map(({ active }) => active);
-  return Math.min(1, fewActive / quantile(counts, lowerQuartile));
+  return Math.min(1, maxUndampedInFlight / quantile(counts, lowerQuartile));
 }
 
 /** The log ratio of two times; 0 if `ms` is unknown or network distance explains the difference. */
@@ -175,14 +183,14 @@ function logTimeRatio(ms: number | undefined, otherMs: number, distanceMs = 0): 
  */
 function timeByChance(time: ResponseTime | undefined): number {
   const { ms = 0, completions = 0 } = time ?? {};
-  return Math.min(ms, (1000 * seenByChance) / completions);
+  return Math.min(ms, (1000 * connectionsOpenByChance) / completions);
 }
 
 /**
  * An upper bound on a server's slowness, as a log ratio, given how few of its connections were seen open. It is needed
  * because a health check can be slow for reasons of its own.
  */
-function slowestPossible(time: ResponseTime | undefined, typicalMs: number): number {
+function maxLogSlowness(time: ResponseTime | undefined, typicalMs: number): number {
   const { sampleCount = 0, completions = 0 } = time ?? {};
   return Math.log((sampleCount + 2 * Math.sqrt(sampleCount) + 2) / ((completions * typicalMs) / 1000));
 }
@@ -211,7 +219,7 @@ const noiseBand = 0.2;
 const median = 0.5;
 const lowerQuartile = 0.25;
 /** With up to this many requests in flight on the faster servers, `wrrDamping` does not slow the shares down. */
-const fewActive = 2;
+const maxUndampedInFlight = 2;
 /** A server above this share is compared with the faster quarter, if the scheduler counts connections. */
 const largeShare = 1.1;
 /**
@@ -238,22 +246,25 @@ const keptOpenGain = 0.3;
 const longLivedGain = 0.5;
 const samplesForHalfTrust = 10;
 /** This many open connections may be seen on a server by chance. */
-const seenByChance = 3;
+const connectionsOpenByChance = 3;
 /** The limits of the factor by which `confirmedFraction` changes in one step. */
 const maxRiseFactor = 1.05;
 const minFallFactor = 0.8;
-/** A scheduler that counts connections avoids a hung server by itself. A low weight would only keep it idle later. */
+/**
+ * Replaces `minFallFactor` if the scheduler counts connections. Such a scheduler avoids a hung server by itself, so a
+ * low weight would only keep the server idle after it has recovered.
+ */
 const minFallIfCounted = 0.93;
 /** Without a floor, a server that was slow for an hour would need hours to recover. */
 const minConfirmed = 0.1;
 /** `normalize` gives the full share to the servers from this quantile of `confirmedFraction` upwards. */
 const referenceQuantile = 0.6;
 /**
- * The cap for a server that responds so fast that it is probably failing. `sed` sends nearly everything to an idle
- * server with the highest weight.
+ * The highest `confirmedFraction` of a server that responds so fast that it is probably failing. Its weight must stay
+ * below the others', because the scheduler `sed` sends nearly everything to an idle server with the highest weight.
  */
 const failFastCap = 0.8;
 /** Differences below this are network noise. */
 const networkMs = 1;
 /** A connection takes several round trips, so one to another zone takes a few milliseconds more at any load. */
-export const usualDistanceMs = 5;
+export const crossZoneDelayMs = 5;

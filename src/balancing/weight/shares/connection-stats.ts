@@ -1,4 +1,4 @@
-import { usualDistanceMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
+import { crossZoneDelayMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
 import type { PoolMember } from '../member/member.ts';
 import { quantile } from '../member/statistics.ts';
 
@@ -28,7 +28,7 @@ export function collectResponseTimes(
   return {
     connections: areKeptOpen || poolTimes === undefined ? undefined : toResponseTimes(connectionStats),
     probes: members.map(({ checkTimes }) => ({ ms: checkTimes.meanMs(nowMs), sampleCount: Infinity })),
-    areLong: areKeptOpen || (poolTimes?.shortMs ?? 0) > longMs,
+    areLong: areKeptOpen || (poolTimes?.shortMs ?? 0) > longConnectionMs,
   };
 }
 
@@ -49,7 +49,10 @@ export function certaintyOf({ completionsPerSecond }: ConnectionStats): number {
   return completions / (completions + completionsForHalfCertainty);
 }
 
-/** Computes the statistics of a server over the shortest recent span that has enough completed connections. */
+/**
+ * Computes the statistics of a server over the shortest recent span that has enough completed connections. The scope
+ * `VirtualService` leaves out the connections that the same pod gets from other services.
+ */
 export function measureConnections({ connections }: PoolMember, nowMs: number): ConnectionStats {
   const { sinceMs, untilMs } = connections.knownSpan(nowMs, 'VirtualService');
   const active = connections.activeNow(nowMs);
@@ -88,14 +91,14 @@ export function summarizeConnectionTimes(
 
 /** How long a connection takes without a backlog. The median is misleading if half of the servers have one. */
 export function timeWithoutBacklog({ typicalMs, shortMs }: PoolConnectionTimes): number {
-  return Math.min(typicalMs, 1.5 * (shortMs + samplingMs));
+  return Math.min(typicalMs, 1.5 * (shortMs + samplingResolutionMs));
 }
 
 /** Whether a server responds nearly as fast as the fastest quarter of the pool. */
 export function hasHeadroom(connectionTimeMs: number | undefined, { shortMs }: PoolConnectionTimes): boolean {
   // If the once-a-second samples saw no open connection, they prove nothing.
   if (connectionTimeMs === undefined || shortMs === 0) return false;
-  return connectionTimeMs < Math.max(1.3 * shortMs, shortMs + usualDistanceMs);
+  return connectionTimeMs < Math.max(1.3 * shortMs, shortMs + crossZoneDelayMs);
 }
 
 /** Whether a new server keeps up with the others, with enough confidence. */
@@ -117,11 +120,14 @@ export function hasSlowServer(connectionStats: readonly ConnectionStats[]): bool
   return connectionStats.some(
     (stats) =>
       certaintyOf(stats) > minCertainty &&
-      (stats.connectionTimeMs ?? 0) > slowServerRatio * (typicalMs + samplingMs),
+      (stats.connectionTimeMs ?? 0) > slowServerRatio * (typicalMs + samplingResolutionMs),
   );
 }
 
-/** The first of the spans that are tried. The shortest one with enough connections is used. */
+/**
+ * The shortest of the time spans over which connections are measured. A longer one is tried only if it has too few
+ * completed connections.
+ */
 const usualSpanMs = 15_000;
 const spansMs = [usualSpanMs, 30_000, 60_000];
 const minSpanMs = 4000;
@@ -129,10 +135,10 @@ const minSpanMs = 4000;
  * Above this time, connections count as long and may be mostly idle. Few requests take so long, while web servers keep
  * a connection open for some seconds.
  */
-const longMs = 1500;
+const longConnectionMs = 1500;
 const completionsForHalfCertainty = 20;
 const minCertainty = 0.7;
 const slowServerRatio = 5;
 /** Sampling once a second cannot resolve shorter times. */
-const samplingMs = 10;
+const samplingResolutionMs = 10;
 const enoughCompletions = 10;

@@ -1,4 +1,4 @@
-import { usualDistanceMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
+import { crossZoneDelayMs, type PoolResponseTimes, type ResponseTime } from './confirm-shares.ts';
 import type { Pool } from '../member/member.ts';
 
 /**
@@ -26,16 +26,16 @@ export class CpuLimitTrust {
    */
   learn(pool: Pool, { connections = [], probes, areLong }: PoolResponseTimes, steps: number): void {
     const { start } = pool.shares;
-    const spread = Math.log(Math.max(...start) / Math.min(...start));
-    if (spread < minSpread) return;
+    const logShareSpread = Math.log(Math.max(...start) / Math.min(...start));
+    if (logShareSpread < minSpread) return;
     const slownessOfLarge =
       measureSlownessOfLarge(pool, connections) +
       (areLong ? probeGain * measureSlownessOfLarge(pool, probes) : 0);
-    const excess = Math.max(
+    const excessSlowness = Math.max(
       -maxRise,
       Math.min(maxFall, slownessOfLarge + lostShareGain * measureLostShare(pool) - recoveryPerStep),
     );
-    this.#trust = Math.max(0, Math.min(1, this.#trust - (gain * steps * excess) / spread));
+    this.#trust = Math.max(0, Math.min(1, this.#trust - (gain * steps * excessSlowness) / logShareSpread));
   }
 }
 
@@ -44,12 +44,14 @@ function measureSlownessOfLarge(
   { members, shares: { start } }: Pool,
   times: readonly ResponseTime[],
 ): number {
+  // `active` is the mean number of open connections of a server.
   const measuredServers = times.flatMap(({ ms, sampleCount, active = Infinity }, index) => {
     if (ms === undefined) return [];
     const isLarge = isLargeAt(start, index);
-    // On a slow CPU each request takes longer, which the server's capacity estimate already reflects.
-    const speed = isLarge ? Math.min(1, members[index]?.trace.speed ?? 1) : 1;
-    return [{ isLarge, ms: ms * speed + usualDistanceMs, sampleCount, active }];
+    // `speed` is that of the server's CPU, relative to a typical one. On a slow CPU each request takes longer, which
+    // the server's capacity estimate already reflects.
+    const speed = isLarge ? Math.min(1, members[index]?.weightTrace.speed ?? 1) : 1;
+    return [{ isLarge, ms: ms * speed + crossZoneDelayMs, sampleCount, active }];
   });
   const [large, small] = [true, false].map((isLarge) => {
     const sorted = measuredServers
@@ -59,15 +61,16 @@ function measureSlownessOfLarge(
   });
   if (large === undefined || small === undefined) return 0;
   const logRatio = Math.log(large.ms / small.ms);
-  const chance = 1 / Math.sqrt(large.sampleCount + 1);
-  if (logRatio <= 0) return Math.min(0, logRatio + chance);
+  const logRatioByChance = 1 / Math.sqrt(large.sampleCount + 1);
+  if (logRatio <= 0) return Math.min(0, logRatio + logRatioByChance);
   // Requests that do not overlap need no second core.
-  return Math.max(0, Math.min(logRatio - chance, Math.log(large.active)));
+  return Math.max(0, Math.min(logRatio - logRatioByChance, Math.log(large.active)));
 }
 
 /**
- * The log ratio of the share that large servers have already lost one by one for slow responses (`confirmedFraction`).
- * That loss makes them respond faster, and so would hide the slowness that `measureSlownessOfLarge` looks for.
+ * Large servers may each have lost a part of their share for slow responses; `confirmedFraction` is the part that is
+ * left. This returns the log ratio of what a typical small and a typical large server have left. The loss makes large
+ * servers respond faster, and so would hide the slowness that `measureSlownessOfLarge` looks for.
  */
 function measureLostShare({ members, shares: { start } }: Pool): number {
   const [large = 1, small = 1] = [true, false].map((isLarge) => {
@@ -85,7 +88,10 @@ function isLargeAt(start: readonly number[], index: number): boolean {
 
 /** The trust stays unchanged if the log ratio of the largest and the smallest start share is below this. */
 const minSpread = 0.1;
-/** If large servers take twice as long, the largest loses a tenth against the smallest in each step. */
+/**
+ * If large servers take twice as long as small ones, the largest server loses a tenth of its share against the smallest
+ * in each step.
+ */
 const gain = 0.15;
 /**
  * How much the response times of health checks count if connections are long. Such connections send their requests

@@ -2,9 +2,9 @@ import type { PoolMember } from '../member/member.ts';
 import { toResponseTimes, summarizeConnectionTimes, type ConnectionStats } from './connection-stats.ts';
 
 /**
- * Finds servers that are probably failing because they respond in a fifth of the time that the fastest quarter of the
- * pool needs. That baseline is remembered, because half of the pool may fail at once. If all servers are that fast,
- * their time becomes the new baseline.
+ * Finds servers that are probably failing, because they respond too fast. The baseline is the time that the fastest
+ * quarter of the pool needs, and a server below a fifth of it counts as failing. The baseline is remembered, because
+ * half of the pool may fail at once. If all servers are that fast, their time becomes the new baseline.
  */
 export class FastFailureDetector {
   #baselineMs = 0;
@@ -32,8 +32,9 @@ export class FastFailureDetector {
       // Directors sample once a second. If only a few open connections are expected, seeing none may be chance.
       const hasEnoughSamples = (completions * baselineMs) / 1000 > minExpectedOpen;
       // Next to servers with a backlog, a healthy one looks fast too.
-      const hasNoQueue = active < maxActive || ms < 2 * networkMs;
-      member.isFailingFast = hasEnoughSamples && hasNoQueue && failFastRatio * (ms + networkMs) < baselineMs;
+      const hasNoQueue = active < maxActiveWithoutQueue || ms < 2 * networkNoiseMs;
+      member.isFailingFast =
+        hasEnoughSamples && hasNoQueue && failFastRatio * (ms + networkNoiseMs) < baselineMs;
     }
     if (shortMs !== undefined && !members.some(({ isFailingFast }) => isFailingFast))
       this.#remember(shortMs, steps);
@@ -47,7 +48,7 @@ export class FastFailureDetector {
     const change = shortMs - this.#baselineMs;
     if (++this.#samples <= firstSamples) this.#baselineMs += change / this.#samples;
     // An overload must not become the baseline at once.
-    else this.#baselineMs += gain * steps * Math.min(change, this.#baselineMs + networkMs);
+    else this.#baselineMs += gain * steps * Math.min(change, this.#baselineMs + networkNoiseMs);
   }
 }
 
@@ -61,9 +62,9 @@ const healthyRatio = 2;
 /** A server is evaluated only if it would have more connections open than this, on average, at the baseline's time. */
 const minExpectedOpen = 3;
 /** Differences below this are network noise. */
-const networkMs = 1;
+const networkNoiseMs = 1;
 /** A server with a lower mean of open connections has no queue. */
-const maxActive = 0.5;
+const maxActiveWithoutQueue = 0.5;
 /** The baseline is the plain mean of this many first samples, and then a moving average with `gain`. */
 const firstSamples = 6;
 /** The baseline adapts within four minutes. */

@@ -1,7 +1,7 @@
 import type { PoolMember } from '../member/member.ts';
 import { sum } from '../member/statistics.ts';
 import { defaultWeight } from '../member/start-shares.ts';
-import { wholeWeight } from './whole-weights.ts';
+import { toKernelWeight } from './whole-weights.ts';
 
 /**
  * Returns the groups of servers that keep a fixed share (`weightOf: Group`). All servers without a group count as one
@@ -20,16 +20,17 @@ export function divideGroupShares(
   const allMembers = groups.flat();
   // The server with the smallest configured weight is scaled to a whole number, because rounding would change its share
   // most.
-  const smallest = Math.min(...allMembers.map(configuredOf));
+  const smallest = Math.min(...allMembers.map(configuredWeightOf));
   const scale =
-    wholeWeight((meanWeight * allMembers.length * smallest) / sum(allMembers.map(configuredOf))) / smallest;
+    toKernelWeight((meanWeight * allMembers.length * smallest) / sum(allMembers.map(configuredWeightOf))) /
+    smallest;
   return new Map(
     groups.flatMap((group) => {
-      const factor = (scale * sum(group.map(configuredOf))) / sum(group.map(advisedOf));
-      return group.map((member) => [member, wholeWeight(factor * advisedOf(member))] as const);
+      const factor = (scale * sum(group.map(configuredWeightOf))) / sum(group.map(advisedWeightOf));
+      return group.map((member) => [member, toKernelWeight(factor * advisedWeightOf(member))] as const);
     }),
   );
 }
 
-const configuredOf = ({ server }: PoolMember): number => server.configuredWeight ?? defaultWeight;
-const advisedOf = ({ advisedWeight }: PoolMember): number => advisedWeight ?? defaultWeight;
+const configuredWeightOf = ({ server }: PoolMember): number => server.configuredWeight ?? defaultWeight;
+const advisedWeightOf = ({ advisedWeight }: PoolMember): number => advisedWeight ?? defaultWeight;

@@ -12,9 +12,9 @@ export class HarmDetector {
   #suspensionMs = firstSuspensionMs;
 
   /** @returns whether the start weights are to be used */
-  evaluate(members: readonly PoolMember[], nowMs: number): boolean {
+  shouldUseStartWeights(members: readonly PoolMember[], nowMs: number): boolean {
     if (nowMs < this.#suspendedUntilMs) return true;
-    if (!isWorse(members, nowMs)) {
+    if (!isSlowerThanStartWeights(members, nowMs)) {
       this.#worseSinceMs = undefined;
       return false;
     }
@@ -32,16 +32,16 @@ export class HarmDetector {
  * shares. A share is a weight relative to the mean of all servers. It uses the times of health checks, or of
  * connections if there are no checks.
  */
-function isWorse(members: readonly PoolMember[], nowMs: number): boolean {
+function isSlowerThanStartWeights(members: readonly PoolMember[], nowMs: number): boolean {
   const sums = { timeByCurrent: 0, currentShares: 0, timeByStart: 0, startShares: 0 };
-  for (const { checkTimes, trace, currentShare } of members) {
-    const timeMs = checkTimes.meanMs(nowMs) ?? trace.connectionTimeMs;
+  for (const { checkTimes, weightTrace, currentShare } of members) {
+    const timeMs = checkTimes.meanMs(nowMs) ?? weightTrace.connectionTimeMs;
     if (timeMs === undefined || currentShare === undefined) return false;
     sums.timeByCurrent += currentShare * timeMs;
     sums.currentShares += currentShare;
     // `factor` is the configured weight if the policy applies that as a fixed factor, and otherwise 1.
-    sums.timeByStart += trace.start * trace.factor * timeMs;
-    sums.startShares += trace.start * trace.factor;
+    sums.timeByStart += weightTrace.start * weightTrace.factor * timeMs;
+    sums.startShares += weightTrace.start * weightTrace.factor;
   }
   return sums.timeByCurrent / sums.currentShares > maxSlowdown * (sums.timeByStart / sums.startShares);
 }

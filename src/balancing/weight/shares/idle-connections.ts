@@ -22,28 +22,28 @@ export class IdleConnections {
 
   /**
    * Returns the statistics without idle connections.
-   * @param probes the response times of health checks to which the application itself responds
+   * @param probeTimesMs the response times of health checks to which the application itself responds
    * @param countsConnections whether the scheduler counts connections, as `wlc` does
    */
   subtract(
     members: readonly PoolMember[],
     connectionStats: readonly ConnectionStats[],
-    probes: readonly (number | undefined)[],
+    probeTimesMs: readonly (number | undefined)[],
     nowMs: number,
     countsConnections = false,
   ): readonly ConnectionStats[] {
     const recentCounts = members.map(({ connections }) => connections.recentActive(nowMs));
-    const slowness = compareProbes(probes, quantile(probes, 0.5));
+    const slowness = computeSlowness(probeTimesMs, quantile(probeTimesMs, 0.5));
     const pool = this.#pool;
     const open = sum(
       recentCounts.map((serverCounts, index) => quantile(serverCounts, 0) / (slowness[index] ?? 1)),
     );
     pool.open += gain * (open - pool.open);
     const arrivals = sum(connectionStats.map((stats) => stats.arrivalsPerSecond));
-    pool.running += gain * (Math.min(arrivals, varianceOf(addUp(recentCounts))) - pool.running);
+    pool.running += gain * (Math.min(arrivals, varianceOf(sumByReading(recentCounts))) - pool.running);
     pool.arrivals += gain * (arrivals - pool.arrivals);
-    const isBrief = pool.open < shortSeconds * pool.arrivals;
-    const maxLongFraction = isBrief
+    const isMeanDurationShort = pool.open < shortSeconds * pool.arrivals;
+    const maxLongFraction = isMeanDurationShort
       ? longFraction.ofBrief
       : longFraction[this.#areConnectionsLong ? 'toLeave' : 'toEnter'];
     this.#areConnectionsLong =
@@ -51,10 +51,12 @@ export class IdleConnections {
     this.hasManyIdle = pool.open > Math.max(0.5, (varianceError - 1) * pool.running);
     // Where most connections last for seconds, they are the load.
     if (this.#areConnectionsLong)
-      return isBrief && !(countsConnections && this.hasManyIdle)
+      return isMeanDurationShort && !(countsConnections && this.hasManyIdle)
         ? connectionStats
         : limitByProbes(connectionStats, slowness);
-    // A scheduler that counts connections can hold one count so steady that its server would seem to fail fast.
+    // A scheduler that counts connections can hold the count of a server very steady. All its connections would then
+    // count as idle, and the server would seem to fail its requests at once. So each server is assumed to run at least
+    // half as many requests as the median server.
     const minRunning = countsConnections ? quantile(recentCounts.map(estimateRunning), 0.5) / 2 : 0;
     const withoutIdleStats = connectionStats.map((stats, index) =>
       withoutIdle(stats, recentCounts[index] ?? [], minRunning),
@@ -66,7 +68,7 @@ export class IdleConnections {
       0.25,
     );
     // If most servers have a backlog, the typical health check is slow too.
-    const slownessToFastest = compareProbes(probes, quantile(probes, 0));
+    const slownessToFastest = computeSlowness(probeTimesMs, quantile(probeTimesMs, 0));
     return connectionStats.map((stats, index) =>
       hasIdle(recentCounts[index] ?? [], slownessToFastest[index])
         ? capConnectionTime(stats, Math.max(fastMs, withoutIdleStats[index]?.connectionTimeMs ?? 0))
@@ -86,7 +88,10 @@ const varianceError = 3;
 const longFraction = { toEnter: 0.25, toLeave: 0.15, ofBrief: 0.5 };
 /** Limits for the mean duration of a connection. */
 const [shortSeconds, longSeconds] = [5, 120];
-/** If the count of a server often falls back to the same number, up to this one, those connections count as idle. */
+/**
+ * If the connection count of a server often falls back to the same minimum, and that is at most this number, those
+ * connections count as idle.
+ */
 const fewIdle = 3;
 /**
  * A count is steady if its median is this many times its variance. That is above `varianceError`, because the scheduler
@@ -101,8 +106,8 @@ const clearlySlow = 2;
 /** For each server, its health check time as a multiple of a reference time, at least 1; undefined without a check. */
 type Slowness = readonly (number | undefined)[];
 
-function compareProbes(probes: readonly (number | undefined)[], referenceMs: number): Slowness {
-  return probes.map((ms) => ms && Math.max(1, (ms + networkMs) / (referenceMs + networkMs)));
+function computeSlowness(probeTimesMs: readonly (number | undefined)[], referenceMs: number): Slowness {
+  return probeTimesMs.map((ms) => ms && Math.max(1, (ms + networkMs) / (referenceMs + networkMs)));
 }
 
 /**
@@ -151,12 +156,12 @@ function limitByProbes(
  * makes the checks slow.
  */
 function restoreBacklogs(
-  busy: readonly ConnectionStats[],
+  statsWithoutIdle: readonly ConnectionStats[],
   measured: readonly ConnectionStats[],
   slowness: Slowness,
 ): readonly ConnectionStats[] {
-  const typicalMs = (summarizeConnectionTimes(busy)?.typicalMs ?? 0) + networkMs;
-  return busy.map((stats, index) => {
+  const typicalMs = (summarizeConnectionTimes(statsWithoutIdle)?.typicalMs ?? 0) + networkMs;
+  return statsWithoutIdle.map((stats, index) => {
     const [factor = 1, measuredStats = stats] = [slowness[index], measured[index]];
     return factor > clearlySlow ? capConnectionTime(measuredStats, factor * typicalMs) : stats;
   });
@@ -187,7 +192,7 @@ function varianceOf(counts: readonly number[]): number {
 }
 
 /** Adds up the counts of all servers, reading by reading. */
-function addUp(series: readonly (readonly number[])[]): readonly number[] {
+function sumByReading(series: readonly (readonly number[])[]): readonly number[] {
   const sums: number[] = [];
   for (const counts of series)
     for (const [age, count] of counts.entries()) sums[age] = (sums[age] ?? 0) + count;

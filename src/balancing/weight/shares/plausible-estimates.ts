@@ -54,7 +54,7 @@ interface PlausibleEstimate {
 }
 
 /**
- * A server may be this many times faster than the typical one. Beyond that its estimate shrinks again, and at twice the
- * typical speed it counts as typical.
+ * A server may be this many times faster than the typical one. Beyond that its estimate shrinks again, and from twice
+ * the typical speed on it counts as typical.
  */
 const maxSpeedRatio = 1.5;

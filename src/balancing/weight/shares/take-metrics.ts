@@ -12,7 +12,7 @@ export type WorkUnit = 'Completions' | 'ConnectionSeconds';
  * `learner`, which estimates its capacity. A sample waits until the connection totals of its whole window are known,
  * but not for ever: the totals of a server without connections do not change.
  */
-export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: WorkUnit): void {
+export function learnFromMetrics({ members, shares }: Pool, nowMs: number, unit: WorkUnit): void {
   const openSeconds = measureOpenTime(members);
   // The size of a server is its CPU limit, or without limits its relative weight before any load is known.
   const sizes = shares.capacities ?? shares.start;
@@ -32,7 +32,7 @@ export function takeMetrics({ members, shares }: Pool, nowMs: number, unit: Work
       const rejection = fault ?? learnFrom(member, sample, { ...poolContext, cores: sizes[index] });
       if (rejection !== 'SeenBefore') member.lastRejection = rejection;
       if (rejection !== undefined && rejection !== 'SeenBefore') member.pendingRejections.push(rejection);
-      if (!isFaultOfSource(rejection)) member.lastReport = sample;
+      if (!isFaultOfSource(rejection)) member.lastValidSample = sample;
       if (rejection !== undefined) return;
       member.lastSample = sample;
       member.lastSampleEndMs = sample.timestampMs;
@@ -59,7 +59,7 @@ function learnFrom(
   const fromMs = timestampMs - windowMs;
   // For a new server, at least half of the window must be after its first seconds.
   const { rampSinceMs } = member;
-  if (rampSinceMs !== undefined && fromMs + windowMs / 2 < rampSinceMs + firstSecondsMs) return 'TooYoung';
+  if (rampSinceMs !== undefined && fromMs + windowMs / 2 < rampSinceMs + serverStartupMs) return 'TooYoung';
   const utilisation = sample.utilisation ?? ratio(cpuCores, cores);
   if (utilisation === undefined) return 'NothingToCompareWith';
   const isTrueFraction = hasTrueCapacities || sample.utilisation !== undefined;
@@ -102,7 +102,8 @@ function longConnectionWork(
 /** How long connections stay open in the whole pool, in seconds; not finite if none arrive. */
 function measureOpenTime(members: readonly PoolMember[]): number {
   return (
-    sum(members.map(({ trace }) => trace.active)) / sum(members.map(({ trace }) => trace.arrivalsPerSecond))
+    sum(members.map(({ weightTrace }) => weightTrace.active)) /
+    sum(members.map(({ weightTrace }) => weightTrace.arrivalsPerSecond))
   );
 }
 
@@ -112,7 +113,7 @@ const maxWaitMs = 5000;
  * The start-up time of a new server. A sample is rejected if more than half of its window lies before the end of this
  * time.
  */
-const firstSecondsMs = 10_000;
+const serverStartupMs = 10_000;
 /**
  * If a window is expected to have this many new connections, the measure by arrivals counts half. Fewer are mostly
  * noise.

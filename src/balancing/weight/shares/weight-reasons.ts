@@ -24,7 +24,7 @@ export const weightReasons: Readonly<Record<WeightReason, string>> = {
 
 interface OutcomeFacts extends Freshness {
   /** Whether a director has reported connection counts lately. */
-  readonly hasReadings: boolean;
+  readonly hasConnectionCounts: boolean;
   /** Whether there is too little load to compare the servers. */
   readonly isIdle: boolean;
   /** Whether nothing shows how fast the servers respond, so that their metrics cannot be verified. */
@@ -38,19 +38,19 @@ interface OutcomeFacts extends Freshness {
 }
 
 /**
- * Sets the reason for the weight of each server in its `trace`, which holds the factors from which the weight was
- * computed. Returns the reason and message for the whole pool. `isPanic` means that most servers lack fresh metrics.
+ * Sets the reason for the weight of each server in its `weightTrace`, which holds the factors from which the weight was
+ * computed. Returns the reason and message for the whole pool. `hasFewFreshMetrics` means that most servers lack fresh metrics.
  */
 export function explainOutcome(members: readonly PoolMember[], facts: OutcomeFacts): PolicyOutcome {
-  for (const member of members) member.trace.reason = reasonOf(member, facts);
+  for (const member of members) member.weightTrace.reason = reasonOf(member, facts);
   const reason = reasonOfPool(members, facts);
   return {
     reason,
     isFromLoad: reason === 'FromLoad' || reason === 'InFlight' || reason === 'LittleLoad',
-    isPanic: facts.hasMetrics && facts.isPanic,
+    hasFewFreshMetrics: facts.hasMetrics && facts.hasFewFreshMetrics,
     message: describePool(members, reason, facts),
     missing: {
-      connections: !facts.hasReadings,
+      connections: !facts.hasConnectionCounts,
       responseTimes: facts.isUnverifiable,
       cpuLimits: facts.lacksLimits === true,
       samples: facts.hasMetrics ? facts.unreported.map(describeUnreported) : [],
@@ -59,50 +59,55 @@ export function explainOutcome(members: readonly PoolMember[], facts: OutcomeFac
 }
 
 function describeUnreported(member: PoolMember): UnreportedServer {
-  const { lastReport, lastRejection } = member;
+  const { lastValidSample, lastRejection } = member;
   const rejection =
     lastRejection && isFaultOfSource(lastRejection) ? rejectionTexts[lastRejection] : undefined;
-  return { title: titleOf(member), isNew: lastReport === undefined, rejection };
+  return { title: titleOf(member), isNew: lastValidSample === undefined, rejection };
 }
 
 function reasonOf(
   member: PoolMember,
-  { hasReadings, isIdle, isUnverifiable, isHarmful, isPanic, hasMetrics }: OutcomeFacts,
+  { hasConnectionCounts, isIdle, isUnverifiable, isHarmful, hasFewFreshMetrics, hasMetrics }: OutcomeFacts,
 ): WeightReason {
-  const { trace } = member;
-  if (trace.ramp < 1) return 'Ramp';
+  const { weightTrace } = member;
+  if (weightTrace.ramp < 1) return 'Ramp';
   // `fade` rises from 0 to 1 while a weight returns to the start weight for lack of metrics.
-  if (hasMetrics && trace.fade > 0) return 'ReturningToStartWeight';
-  if (!hasReadings) return trace.estimate === undefined ? 'StartWeight' : 'NoConnectionReadings';
+  if (hasMetrics && weightTrace.fade > 0) return 'ReturningToStartWeight';
+  if (!hasConnectionCounts)
+    return weightTrace.estimate === undefined ? 'StartWeight' : 'NoConnectionReadings';
   if (isHarmful) return 'SlowerThanBefore';
   if (isUnverifiable) return 'NoResponseTimes';
   if (isIdle) return 'LittleLoad';
   if (!hasMetrics) return 'InFlight';
   // `estimate` is the capacity that the server's metrics suggest. Without it, only `backoff` and `drain`, the two
   // factors that lower the weight for a backlog, can have changed the weight.
-  if (trace.estimate === undefined) return trace.backoff < 1 || trace.drain < 1 ? 'InFlight' : 'StartWeight';
-  if (trace.isFresh) return 'FromLoad';
-  return isPanic ? 'FewFreshMetrics' : 'StaleMetrics';
+  if (weightTrace.estimate === undefined)
+    return weightTrace.backoff < 1 || weightTrace.drain < 1 ? 'InFlight' : 'StartWeight';
+  if (weightTrace.isFresh) return 'FromLoad';
+  return hasFewFreshMetrics ? 'FewFreshMetrics' : 'StaleMetrics';
 }
 
 function reasonOfPool(members: readonly PoolMember[], facts: OutcomeFacts): WeightReason {
-  const { hasReadings, isIdle, isUnverifiable, isHarmful, isPanic, hasMetrics } = facts;
-  const isLearnt = members.some(({ trace }) => trace.estimate !== undefined);
-  if (hasMetrics && isPanic && members.every(({ trace }) => trace.fade > 0)) return 'ReturningToStartWeight';
-  if (!hasReadings) return 'NoConnectionReadings';
+  const { hasConnectionCounts, isIdle, isUnverifiable, isHarmful, hasFewFreshMetrics, hasMetrics } = facts;
+  const hasAnyEstimate = members.some(({ weightTrace }) => weightTrace.estimate !== undefined);
+  if (hasMetrics && hasFewFreshMetrics && members.every(({ weightTrace }) => weightTrace.fade > 0))
+    return 'ReturningToStartWeight';
+  if (!hasConnectionCounts) return 'NoConnectionReadings';
   if (isHarmful) return 'SlowerThanBefore';
   if (isUnverifiable) return 'NoResponseTimes';
   if (!hasMetrics) return 'InFlight';
-  if (!isLearnt) return 'StartWeight';
-  if (isPanic) return 'FewFreshMetrics';
+  if (!hasAnyEstimate) return 'StartWeight';
+  if (hasFewFreshMetrics) return 'FewFreshMetrics';
   return isIdle ? 'LittleLoad' : 'FromLoad';
 }
 
 function describePool(members: readonly PoolMember[], reason: WeightReason, facts: OutcomeFacts): string {
   const parts = [`Weights: ${weightReasons[reason]}.`];
-  const fresh = members.filter(({ trace }) => trace.isFresh).length;
+  const fresh = members.filter(({ weightTrace }) => weightTrace.isFresh).length;
   if (facts.hasMetrics) parts.push(`${fresh} of ${members.length} servers have fresh metrics.`);
-  const rejected = members.find(({ lastRejection, trace }) => lastRejection !== undefined && !trace.isFresh);
+  const rejected = members.find(
+    ({ lastRejection, weightTrace }) => lastRejection !== undefined && !weightTrace.isFresh,
+  );
   if (rejected?.lastRejection !== undefined)
     parts.push(
       `The last sample of ${titleOf(rejected)} was left out: ${rejectionTexts[rejected.lastRejection]}.`,

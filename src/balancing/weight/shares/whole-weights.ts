@@ -7,7 +7,7 @@ import type { PoolMember } from '../member/member.ts';
  * @param steps the time since the last computation, in units of its usual period
  * @param isSaturated whether the server has such a backlog
  */
-export function limitStep(
+export function limitShareStep(
   currentShare: number | undefined,
   targetShare: number,
   steps: number,
@@ -21,8 +21,8 @@ export function limitStep(
 /** Whether a weight changed enough to be written. Under wrr, each write makes the kernel restart its round. */
 function isWorthWriting(exact: number, kernelWeight: number | undefined, minChange: number): boolean {
   if (kernelWeight === undefined || kernelWeight < 1) return true;
-  const isMoved = Math.abs(exact - kernelWeight) >= Math.max(0.75, minChange * kernelWeight);
-  return isMoved && wholeWeight(exact) !== kernelWeight;
+  const hasMovedEnough = Math.abs(exact - kernelWeight) >= Math.max(0.75, minChange * kernelWeight);
+  return hasMovedEnough && toKernelWeight(exact) !== kernelWeight;
 }
 
 /**
@@ -33,17 +33,19 @@ function isWorthWriting(exact: number, kernelWeight: number | undefined, minChan
  * @returns whether the weight has changed
  */
 export function chooseWeight(member: PoolMember, minChange: number): boolean {
-  const { exactWeight, fade, level, start, factor } = member.trace;
+  const { exactWeight, fade, level, start, factor } = member.weightTrace;
   const currentWeight = member.advisedWeight ?? member.server.effectiveWeight;
-  // `fade` is 1 when metrics have been stale for so long that only `start` counts, the share before any load is known.
-  // `level` is the present share, and `factor` the configured weight if that is a fixed factor.
-  const hasReturned = fade === 1 && Math.abs(level - start * factor) < 1e-9;
-  const mustWrite = hasReturned || isWorthWriting(exactWeight, currentWeight, minChange);
-  member.advisedWeight = mustWrite || currentWeight === undefined ? wholeWeight(exactWeight) : currentWeight;
+  // `start` is the share before any load is known, and `level` the share now in effect. `fade` reaches 1 when metrics
+  // have been stale for so long that only `start` counts. `factor` is the share of the configured weight if the user
+  // wants that applied on top of the load, and otherwise 1.
+  const isBackAtStart = fade === 1 && Math.abs(level - start * factor) < 1e-9;
+  const mustWrite = isBackAtStart || isWorthWriting(exactWeight, currentWeight, minChange);
+  member.advisedWeight =
+    mustWrite || currentWeight === undefined ? toKernelWeight(exactWeight) : currentWeight;
   return member.advisedWeight !== currentWeight;
 }
 
 /** Rounds to a kernel weight, at most 65535. It is never 0, which is reserved for drains and failed probes. */
-export function wholeWeight(exact: number): number {
+export function toKernelWeight(exact: number): number {
   return Math.min(65_535, Math.max(1, Math.round(exact)));
 }

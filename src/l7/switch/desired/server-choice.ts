@@ -1,7 +1,7 @@
 import type { BalancingPolicyResource, HealthCheckSpec, ObjectRef } from '#api';
 import { Caches, type IpAddress } from '#base';
 import { isPanicking, isQuorumMet, probeSpecOf, tlsReferences, type Check } from '#health/pure';
-import { checkProblem, quorumOf, serverCheck, type Rejection } from '#plan';
+import { findCheckProblem, quorumOf, buildServerCheck, type Rejection } from '#plan';
 
 /** Servers that are checked in the same way. */
 export interface ServerGroup {
@@ -95,7 +95,7 @@ export class ServerChoice {
   #canRun({ spec, object, path }: WrittenCheck): boolean {
     const problem =
       spec.script === undefined
-        ? checkProblem(spec)
+        ? findCheckProblem(spec)
         : { path: ['script'], message: 'The L7 switch runs no scripts; use another check.' };
     const probeSpecResult = probeSpecOf(spec);
     const needsSecrets = probeSpecResult.ok && tlsReferences(probeSpecResult.spec?.tls) !== undefined;
@@ -113,7 +113,7 @@ export class ServerChoice {
   }
 
   #isHealthy(group: ServerGroup, spec: HealthCheckSpec, { ip, port }: ServerAddress): boolean {
-    const check = serverCheck(spec, { rip: ip, vip: ip, port }, this.#caches);
+    const check = buildServerCheck(spec, { rip: ip, vip: ip, port }, this.#caches);
     if (check === undefined) return true;
     const { probe, policy, initialState } = check;
     const { backend, namespace: tenant } = group;

@@ -8,7 +8,7 @@ import { compareText, formatCidr, isEqualJson, objectKey, type IpAddress } from 
 import type { GatewayListener, GatewayRecord } from '#cluster';
 import { clientValidationOf } from '#gateway';
 import type { GroupedResources } from '#manifests';
-import { matchServerPorts, staticPorts } from '#plan';
+import { matchServerPorts, targetPortsWithoutPod } from '#plan';
 import { formatSocket } from '../desired/server-choice.ts';
 import type { BoundPort, SwitchObjects } from '../desired/switch-objects.ts';
 import type { RouteObjectProblem } from './folder-objects.ts';
@@ -217,7 +217,7 @@ function bindsOf(
   const portName = spec.virtualServiceRef?.port;
   const virtualPorts = virtualService.spec.ports.filter(({ name }) => (portName ?? name) === name);
   // Pairs each port of the VirtualService with the port of this RealServer that gets its connections.
-  const join = matchServerPorts(staticPorts(spec, virtualService.spec), virtualPorts, method);
+  const join = matchServerPorts(targetPortsWithoutPod(spec, virtualService.spec), virtualPorts, method);
   const joined =
     join.kind === 'joined' ? join.ports.find(({ virtual }) => virtual === virtualPort) : undefined;
   if (localAddresses.length === 0 || joined === undefined) return [];

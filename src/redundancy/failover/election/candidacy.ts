@@ -8,7 +8,7 @@ export interface ServiceAvailability {
   readonly name: string;
   readonly vips: readonly IpAddress[];
   /** Whether it has no working real server. */
-  readonly isLost: boolean;
+  readonly hasNoWorkingServer: boolean;
   /** Whether clients get a response all the same, as from a sorry server. */
   readonly hasFallback: boolean;
   /**
@@ -113,7 +113,7 @@ export class Candidacy {
     if (facts.hasContact) this.#contactSinceMs ??= nowMs;
     const isAble = facts.canServe && this.hasContact && !facts.isAlone;
     this.#canServeSinceMs = isAble ? (this.#canServeSinceMs ?? nowMs) : undefined;
-    const lostServices = facts.services.filter(({ isLost }) => isLost);
+    const lostServices = facts.services.filter(({ hasNoWorkingServer }) => hasNoWorkingServer);
     this.#lostServices.observe(lostServices, nowMs);
     this.#servicesWithoutServer.observe(
       lostServices.filter(({ hasServerInUse }) => !hasServerInUse),

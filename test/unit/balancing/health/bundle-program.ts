@@ -17,7 +17,7 @@ if (isMainThread) {
       logger,
       startWorker: startProbeWorker,
       allowLoopback: true,
-      onCheckStates: () => {
+      onCheckStatesChanged: () => {
         process.stdout.write(checker.stateOf('a')?.isUp === true ? 'up\n' : 'down\n');
         server.close();
         void checker.close();

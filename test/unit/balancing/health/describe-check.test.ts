@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http2';
 import { it } from 'node:test';
-import { describeCheck, describeResult, firstCheckState } from '#health/pure';
+import { describeCheck, describeCheckFailure, firstCheckState } from '#health/pure';
 import { nextCheckState } from '../../../../src/balancing/health/policy/check-state.ts';
 import { specOf } from './checks.ts';
 import { probeOnce, serve } from './servers.ts';
@@ -66,7 +66,7 @@ for (const [check, handler, text] of cases) {
     const spec = specOf(check);
     const { full } = await probeOnce(spec, server.port, 30_000);
     assert.ok(full.kind === 'failed');
-    assert.equal(`${describeCheck(spec)}: ${describeResult(spec, full.reason, full.status)}`, text);
+    assert.equal(`${describeCheck(spec)}: ${describeCheckFailure(spec, full.reason, full.status)}`, text);
   });
 }
 

@@ -21,7 +21,13 @@ function warningsOf(sources: Sources): string {
   const { type = 'CapacityEstimate', servers = ['a', 'b', 'c'], reports = regularly } = sources;
   const { windowMs = 15_000, perSecond = 20, open = 1, disturb } = sources;
   const pool = new WeightPool('default/web', virtualService('web', { weightPolicy: { type } }).spec, 0);
-  const common = { configuredWeight: 100, startWeight: 100, isServing: true, isKnown: true, isShared: false };
+  const common = {
+    configuredWeight: 100,
+    startWeight: 100,
+    isServing: true,
+    isInSlice: true,
+    isHostNetwork: false,
+  };
   const unknown = { resources: undefined, storedWeight: undefined };
   pool.setServers(
     'default/web',

@@ -11,7 +11,7 @@ import { virtualService } from '../plan/world.ts';
 
 function host(address: string): PoolServer {
   const weights = { configuredWeight: 100, startWeight: 100, storedWeight: undefined };
-  const states = { isServing: true, isKnown: true, isShared: false };
+  const states = { isServing: true, isInSlice: true, isHostNetwork: false };
   return { address, name: address, podName: undefined, resources: undefined, ...weights, ...states };
 }
 

@@ -5,7 +5,7 @@ import { virtualService } from '../plan/world.ts';
 
 function server(address: string, storedWeight: number): PoolServer {
   const weights = { configuredWeight: 100, startWeight: 100, storedWeight };
-  const states = { isServing: true, isKnown: true, isShared: false };
+  const states = { isServing: true, isInSlice: true, isHostNetwork: false };
   return { address, name: address, podName: undefined, resources: undefined, ...weights, ...states };
 }
 

@@ -296,7 +296,7 @@ describe('bad metrics', () => {
       feed.distort = (sample) => distort(sample, feed.nowMs);
       feed.run(240, uneven);
       assert.deepEqual([feed.weight('a'), feed.weight('b')], learnt, 'held');
-      assert.equal(feed.advice.isPanic, true);
+      assert.equal(feed.advice.hasFewFreshMetrics, true);
       assert.equal(feed.reason('a'), 'FewFreshMetrics');
       assert.equal(feed.advice.basis.isFromLoad, false);
       feed.run(900, uneven);
@@ -322,7 +322,7 @@ describe('bad metrics', () => {
     feed.run(120, load);
     assert.equal(feed.weight('b'), before);
     assert.equal(feed.reason('b'), 'StaleMetrics');
-    assert.equal(feed.advice.isPanic, false);
+    assert.equal(feed.advice.hasFewFreshMetrics, false);
     feed.run(240, load);
     assert.equal(feed.reason('b'), 'ReturningToStartWeight');
     assert.ok(feed.weight('b') > before, `${feed.weight('b')} > ${before}`);

@@ -21,7 +21,7 @@ function restsOf(probesMs: readonly number[], seconds: number): number[] {
   for (let now = 0; now < seconds * 1000; now += 5000) {
     for (const [index, { checkTimes }] of members.entries())
       checkTimes.add({ atMs: now, probeMs: probesMs[index] ?? 0 });
-    const isResting = guard.evaluate(members, now);
+    const isResting = guard.shouldUseStartWeights(members, now);
     if (isResting) rests.push((wasResting ? (rests.pop() ?? 0) : 0) + 5);
     wasResting = isResting;
   }

@@ -18,14 +18,14 @@ it('a sample is fresh for 45 s beyond its window', () => {
     [110_000, false],
   ]) {
     measureFreshness([member], nowMs, 0);
-    assert.equal(member.trace.isFresh, isFresh);
+    assert.equal(member.weightTrace.isFresh, isFresh);
   }
 });
 
 it('a share recovers only with fresh metrics', () => {
   for (const isFresh of [true, false]) {
     const members = createMembers(3);
-    Object.assign(members[0], { confirmedFraction: 0.5, lastSample: {} }).trace.isFresh = isFresh;
+    Object.assign(members[0], { confirmedFraction: 0.5, lastSample: {} }).weightTrace.isFresh = isFresh;
     const times = members.map(() => ({ ms: 20, sampleCount: 100, completions: 5000, active: 1 }));
     confirmShares(
       members,
@@ -55,7 +55,7 @@ it('a server counts as failing fast only after enough connections', () => {
 
 it('a slow server keeps a tenth of its start share, however much its metric claims', () => {
   const members = createMembers(3);
-  members[0].trace.relative = 4;
+  members[0].weightTrace.relative = 4;
   const times = [2000, 20, 20].map((ms) => ({ ms, sampleCount: 100, completions: 5000, active: 1 }));
   for (let step = 0; step < 100; step++)
     confirmShares(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { chooseWeight, limitStep } from '../../../../src/balancing/weight/shares/whole-weights.ts';
+import { chooseWeight, limitShareStep } from '../../../../src/balancing/weight/shares/whole-weights.ts';
 
 describe('a computed weight', () => {
   for (const [what, advisedWeight, exactWeight, expected, trace] of [
@@ -19,7 +19,7 @@ describe('a computed weight', () => {
       const member = {
         advisedWeight,
         server: {},
-        trace: { exactWeight, fade: 0, level: 1, start: 1, factor: 1, ...trace },
+        weightTrace: { exactWeight, fade: 0, level: 1, start: 1, factor: 1, ...trace },
       };
       assert.deepEqual(
         [chooseWeight(member, 0.1), member.advisedWeight],
@@ -30,6 +30,6 @@ describe('a computed weight', () => {
 
 it('a share grows by half in a step, and shrinks to half, or with a backlog to a quarter', () =>
   assert.deepEqual(
-    [limitStep(8, 99, 1, false), limitStep(8, 0, 1, false), limitStep(8, 0, 1, true)],
+    [limitShareStep(8, 99, 1, false), limitShareStep(8, 0, 1, false), limitShareStep(8, 0, 1, true)],
     [12, 4, 2],
   ));

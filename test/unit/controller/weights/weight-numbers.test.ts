@@ -17,8 +17,8 @@ const server: PoolServer = {
   configuredWeight: 100,
   startWeight: 100,
   storedWeight: 100,
-  isKnown: true,
-  isShared: false,
+  isInSlice: true,
+  isHostNetwork: false,
 };
 
 function poolOf(servers: readonly PoolServer[]): WeightPool {

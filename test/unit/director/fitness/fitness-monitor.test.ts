@@ -23,8 +23,11 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
   });
   const probe = (isUp: boolean, memory = noHealthMemory) => {
     const reason = isUp ? undefined : 'ConnectTimeout';
-    const view = { stateOf: () => ({ isUp, reason, isProven: true, sinceMs: 0 }), weightOf: () => 1 };
-    return applyHealth({ desired: declared, view, memory, nowMs: 0 });
+    const observations = {
+      stateOf: () => ({ isUp, reason, isProven: true, sinceMs: 0 }),
+      kernelWeightOf: () => 1,
+    };
+    return applyHealth({ desired: declared, observations, memory, nowMs: 0 });
   };
   const { desired: effective, memory: health } = probe(false, probe(true).memory);
   assert.equal(health.isolation, failing.length === 0 ? undefined : 'MostServersFail');
@@ -46,7 +49,11 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
     monitor.unrouted,
   );
   const { withdrawn, unfit } = monitor.evaluate(situation);
-  return [withdrawn, unfit?.reason, reach.flatMap(({ vips, isLost }) => (isLost ? vips : []))];
+  return [
+    withdrawn,
+    unfit?.reason,
+    reach.flatMap(({ vips, hasNoWorkingServer }) => (hasNoWorkingServer ? vips : [])),
+  ];
 }
 
 it('the only namespace with health checks cannot withdraw the VIPs of another', () => {

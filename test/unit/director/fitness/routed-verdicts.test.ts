@@ -82,7 +82,7 @@ describe('a director beside a silent routed master', () => {
     });
     const input = {
       desired: declared,
-      view: { stateOf, weightOf: () => 1 },
+      observations: { stateOf, kernelWeightOf: () => 1 },
       memory: noHealthMemory,
       nowMs: 0,
     };

@@ -138,7 +138,7 @@ describe('a director is fit as routed master', () => {
     const { heartbeats, ability } = await start(t, { health: { evaluate } }).converge();
     assert.deepEqual(heartbeats, ['alive']);
     assert.deepEqual(
-      ability.services.map(({ isLost }) => isLost),
+      ability.services.map(({ hasNoWorkingServer }) => hasNoWorkingServer),
       [false],
     );
   });
@@ -224,7 +224,7 @@ it("a service is lost while its servers' link is down, beside another link that 
   ];
   link.observeAddresses = () => [ownAddress, { ...ownAddress, ip: '172.16.0.1', device: 'eth1' }];
   assert.deepEqual(
-    (await converge()).ability.services.map(({ isLost }) => isLost),
+    (await converge()).ability.services.map(({ hasNoWorkingServer }) => hasNoWorkingServer),
     [true],
   );
 });

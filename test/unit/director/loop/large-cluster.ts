@@ -247,7 +247,7 @@ export class LargeCluster {
       this.#prober.report = onReport;
       return { post };
     };
-    const checker = new Checker({ ...common, nowMs: () => 0, startWorker, onCheckStates: ignore });
+    const checker = new Checker({ ...common, nowMs: () => 0, startWorker, onCheckStatesChanged: ignore });
     const setChecks = checker.setChecks.bind(checker);
     checker.setChecks = (checks, removed) => {
       this.written.checks += checks.length;

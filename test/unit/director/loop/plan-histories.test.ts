@@ -254,12 +254,12 @@ class Director {
       .flatMap((entry) => listCheckedServers(...entry))
       .flatMap(({ entry, server }) => (turned.includes(server.key.rip) ? entry : []));
     this.#down = down;
-    const view = {
+    const observations = {
       stateOf: (entry: string) => this.#stateOf(entry),
-      weightOf: () => undefined,
+      kernelWeightOf: () => undefined,
       isUplinkDown: false,
     };
-    const fresh = applyHealth({ desired, view, memory: this.#memory, nowMs: 0 });
+    const fresh = applyHealth({ desired, observations, memory: this.#memory, nowMs: 0 });
     const evaluated = this.#health.evaluate(desired, this.#probeTable(desired), false, this.#caches);
     assert.deepEqual(inAnyOrder(evaluated.desired), inAnyOrder(fresh.desired));
     this.#memory = evaluated.health.memory;

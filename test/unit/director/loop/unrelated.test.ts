@@ -97,9 +97,9 @@ class Director {
         0,
       );
     };
-    const view = { stateOf, weightOf: () => undefined, isUplinkDown: false };
+    const observations = { stateOf, kernelWeightOf: () => undefined, isUplinkDown: false };
     const healthy = applyHealth(
-      { desired: model.desired, view, memory: this.#memory, nowMs: model.nowMs },
+      { desired: model.desired, observations, memory: this.#memory, nowMs: model.nowMs },
       this.#caches,
     );
     this.#memory = healthy.memory;

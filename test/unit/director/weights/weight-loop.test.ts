@@ -103,10 +103,10 @@ class Director {
       const isUp = ![...this.failing].some((address) => entry.includes(address));
       return { isUp, isProven: true, sinceMs: 0, reason: '', streak: 0 };
     };
-    const view = { stateOf, weightOf: () => undefined, isUplinkDown: false };
+    const observations = { stateOf, kernelWeightOf: () => undefined, isUplinkDown: false };
     const { desired, memory } = applyHealth({
       desired: this.loop.apply(this.declared),
-      view,
+      observations,
       memory: this.#memory,
       nowMs,
     });

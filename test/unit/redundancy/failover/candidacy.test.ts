@@ -15,7 +15,7 @@ const services = (count, lost = 0, more = {}) =>
   Array.from({ length: count }, (_, index) => ({
     name: `service-${index}`,
     vips: ['192.0.2.10'],
-    isLost: index < lost,
+    hasNoWorkingServer: index < lost,
     hasFallback: false,
     hasServerInUse: index >= lost,
     intervalMs: 2000,
@@ -97,7 +97,7 @@ describe('the priority of a director', () => {
     for (const own of [services(2), services(2, 1), services(2, 0, { detectionMs: 0 })]) {
       const deaf = live(true, [
         600,
-        { hasContact: false, services: own.map((one) => ({ ...one, isLost: false })) },
+        { hasContact: false, services: own.map((one) => ({ ...one, hasNoWorkingServer: false })) },
       ]);
       assert.ok(Math.max(...deaf) < master({ services: own, isAlone: true }));
       assert.ok(Math.max(...deaf) < released.able);

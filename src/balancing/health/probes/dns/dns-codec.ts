@@ -18,16 +18,20 @@ export function encodeDnsQuery({ name, type }: DnsQuery, id: number): Uint8Array
   return encode({ type: 'query', id, flags: RECURSION_DESIRED, questions: [{ name, type }] });
 }
 
-export type DnsReading =
+export type DecodedDnsResponse =
   /** Not a response to this query, but a late response to another one, or a forgery. */
   | { readonly kind: 'foreign' }
   | { readonly kind: 'failed'; readonly reason: FailureReason; readonly status?: string }
   /** The records of the queried type, as `formatRecord` formats them. */
   | { readonly kind: 'answers'; readonly records: readonly string[] };
 
-const malformed: DnsReading = { kind: 'failed', reason: 'AnswerMalformed' };
+const malformed: DecodedDnsResponse = { kind: 'failed', reason: 'AnswerMalformed' };
 
-export function decodeDnsResponse(bytes: Uint8Array, { name, type }: DnsQuery, id: number): DnsReading {
+export function decodeDnsResponse(
+  bytes: Uint8Array,
+  { name, type }: DnsQuery,
+  id: number,
+): DecodedDnsResponse {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   if (buffer.length < headerBytes) return malformed;
   // This check precedes decoding, because a malformed forged response must not fail the probe. In a response, the QR

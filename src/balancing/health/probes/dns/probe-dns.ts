@@ -1,6 +1,6 @@
 import type { ProbeFunction, ProbeEnvironment } from '../attempt.ts';
 import { DatagramAttempt } from '../datagram-attempt.ts';
-import { decodeDnsResponse, encodeDnsQuery, type DnsReading } from './dns-codec.ts';
+import { decodeDnsResponse, encodeDnsQuery, type DecodedDnsResponse } from './dns-codec.ts';
 import { formatRecord } from './dns-record.ts';
 import { failed, passed, type ProbeOutcome } from '../../policy/outcome.ts';
 import type { ProbeSpecOf } from '../../probe-spec.ts';
@@ -12,7 +12,7 @@ export function prepareDns({ settings }: ProbeSpecOf<'dns'>, environment: ProbeE
     const id = Math.floor(environment.random() * 0x1_0000);
     const payload = encodeDnsQuery(settings, id);
     const evaluate = (response: Uint8Array) =>
-      evaluateReading(decodeDnsResponse(response, settings, id), expected);
+      evaluateResponse(decodeDnsResponse(response, settings, id), expected);
     const common = { target, timeoutMs, environment, onOutcome };
     return settings.transport === 'UDP'
       ? new DatagramAttempt({ ...common, payload, evaluate })
@@ -24,14 +24,17 @@ export function prepareDns({ settings }: ProbeSpecOf<'dns'>, environment: ProbeE
 }
 
 /** Returns undefined if the message is not a response to our query. */
-function evaluateReading(reading: DnsReading, expected: readonly string[]): ProbeOutcome | undefined {
-  switch (reading.kind) {
+function evaluateResponse(
+  response: DecodedDnsResponse,
+  expected: readonly string[],
+): ProbeOutcome | undefined {
+  switch (response.kind) {
     case 'foreign':
       return undefined;
     case 'failed':
-      return reading;
+      return response;
     case 'answers': {
-      const isComplete = expected.every((record) => reading.records.includes(record));
+      const isComplete = expected.every((record) => response.records.includes(record));
       return isComplete ? passed : failed('AnswerUnexpected');
     }
   }

@@ -8,7 +8,7 @@ export const grpcHealthPath = '/grpc.health.v1.Health/Check';
 /** A response is a frame with one small number. */
 export const maxGrpcResponseBytes = 1024;
 
-const frameHeader = 5;
+const frameHeaderBytes = 5;
 const statusServing = 1;
 /** Tag of field 1 with wire type 2 (bytes). */
 const serviceTag = 0x0a;
@@ -16,18 +16,18 @@ const serviceTag = 0x0a;
 export function encodeGrpcHealthRequest(service: string): Uint8Array {
   const name = new TextEncoder().encode(service);
   const body = name.length === 0 ? [] : [serviceTag, ...varint(name.length), ...name];
-  const frame = new Uint8Array(frameHeader + body.length);
+  const frame = new Uint8Array(frameHeaderBytes + body.length);
   new DataView(frame.buffer).setUint32(1, body.length);
-  frame.set(body, frameHeader);
+  frame.set(body, frameHeaderBytes);
   return frame;
 }
 
 /** @returns the failure reason, or undefined if the status is SERVING */
 export function checkGrpcHealthResponse(frame: Uint8Array): FailureReason | undefined {
-  if (frame.length < frameHeader) return 'AnswerMalformed';
+  if (frame.length < frameHeaderBytes) return 'AnswerMalformed';
   const length = new DataView(frame.buffer, frame.byteOffset).getUint32(1);
-  if (frame[0] !== 0 || length !== frame.length - frameHeader) return 'AnswerMalformed';
-  const status = readStatus(frame.subarray(frameHeader));
+  if (frame[0] !== 0 || length !== frame.length - frameHeaderBytes) return 'AnswerMalformed';
+  const status = readStatus(frame.subarray(frameHeaderBytes));
   if (status === undefined) return 'AnswerMalformed';
   // SERVICE_UNKNOWN is meant for Watch, but some servers may send it here.
   return status === statusServing ? undefined : status === 3 ? 'ServiceUnknown' : 'NotServing';

@@ -2,14 +2,14 @@ import type { FailureReason } from '../../policy/outcome.ts';
 
 /**
  * Reads the response to one HTTP/1.1 request from pieces of any size. It supports what a probe needs: no redirects,
- * trailers, decompression or second response. It keeps at most `headLimit` bytes and reads a limited body,
+ * trailers, decompression or second response. It keeps at most `maxHeadBytes` bytes and reads a limited body,
  * whatever a server sends.
  */
-const headLimit = 64 * 1024;
-const headerLimit = 100;
+const maxHeadBytes = 64 * 1024;
+const maxHeaders = 100;
 /** Informational responses (1xx) before the final one. */
-const informationalLimit = 4;
-const chunkLineLimit = 256;
+const maxInformationalResponses = 4;
+const maxChunkLineBytes = 256;
 export const bodyLimit = 64 * 1024;
 
 export type HttpProgress =
@@ -32,7 +32,7 @@ const complete: HttpProgress = { kind: 'complete' };
 const malformed: HttpProgress = { kind: 'failed', reason: 'AnswerMalformed' };
 
 export class HttpResponseReader {
-  readonly #isHead: boolean;
+  readonly #isHeadRequest: boolean;
   readonly #onBody: (bytes: Uint8Array) => void;
   readonly #limit: number;
   #framing: Framing | undefined;
@@ -45,7 +45,7 @@ export class HttpResponseReader {
   /** @param onBody gets the decoded body, piece by piece, up to `limit` bytes */
   constructor(method: string, onBody: (bytes: Uint8Array) => void, limit: number = bodyLimit) {
     this.#limit = limit;
-    this.#isHead = method === 'HEAD';
+    this.#isHeadRequest = method === 'HEAD';
     this.#onBody = onBody;
   }
 
@@ -55,24 +55,25 @@ export class HttpResponseReader {
     for (;;) {
       const end = findHeadEnd(this.#pending);
       if (end < 0) {
-        const isTooLarge = this.#pending.length > headLimit;
+        const isTooLarge = this.#pending.length > maxHeadBytes;
         return {
           progress: isTooLarge ? { kind: 'failed', reason: 'AnswerTooLarge' } : reading,
           rest: noBytes,
         };
       }
-      if (end > headLimit) return { progress: { kind: 'failed', reason: 'AnswerTooLarge' }, rest: noBytes };
+      if (end > maxHeadBytes)
+        return { progress: { kind: 'failed', reason: 'AnswerTooLarge' }, rest: noBytes };
       const head = parseHead(this.#pending.subarray(0, end));
       this.#pending = this.#pending.subarray(end);
       if (head === undefined) return { progress: malformed, rest: noBytes };
       if (head.status >= 200 || head.status === 101) {
-        this.#framing = framingOf(head, this.#isHead);
+        this.#framing = framingOf(head, this.#isHeadRequest);
         if (this.#framing === undefined) return { progress: malformed, rest: noBytes };
         const rest = this.#pending;
         this.#pending = noBytes;
         return { progress: { kind: 'head', status: head.status }, rest };
       }
-      if (++this.#informational > informationalLimit) return { progress: malformed, rest: noBytes };
+      if (++this.#informational > maxInformationalResponses) return { progress: malformed, rest: noBytes };
     }
   }
 
@@ -117,7 +118,7 @@ export class HttpResponseReader {
       }
       const byte = bytes[at++] ?? 0;
       if (byte !== 0x0a) {
-        if (this.#chunkLine.length >= chunkLineLimit) return malformed;
+        if (this.#chunkLine.length >= maxChunkLineBytes) return malformed;
         this.#chunkLine += String.fromCharCode(byte);
         continue;
       }
@@ -176,7 +177,7 @@ function parseHead(bytes: Uint8Array): Head | undefined {
   const status = /^HTTP\/1\.[01] ([1-5]\d\d)(?: .*)?$/.exec(lines[0] ?? '')?.[1];
   // The split leaves two empty lines after the last header.
   const headers = lines.slice(1, -2);
-  if (status === undefined || headers.length > headerLimit) return undefined;
+  if (status === undefined || headers.length > maxHeaders) return undefined;
   let contentLength: number | undefined;
   let isChunked = false;
   for (const line of headers) {
@@ -198,10 +199,10 @@ function parseHead(bytes: Uint8Array): Head | undefined {
   return { status: Number(status), contentLength, isChunked };
 }
 
-function framingOf({ status, contentLength, isChunked }: Head, isHead: boolean): Framing | undefined {
+function framingOf({ status, contentLength, isChunked }: Head, isHeadRequest: boolean): Framing | undefined {
   // RFC 9112, section 6.1: both headers at once may be an attempt at request smuggling.
   if (isChunked && contentLength !== undefined) return undefined;
-  if (isHead || status === 204 || status === 304 || status === 101) return { kind: 'none' };
+  if (isHeadRequest || status === 204 || status === 304 || status === 101) return { kind: 'none' };
   if (isChunked) return { kind: 'chunked', state: 'size', left: 0 };
   if (contentLength === undefined) return { kind: 'untilClose' };
   return contentLength === 0 ? { kind: 'none' } : { kind: 'length', left: contentLength };

@@ -2,7 +2,7 @@ import { createRequire } from 'node:module';
 import type * as Re2 from 're2js';
 import { assert } from '#base';
 import type { StreamSearch } from '../byte-search.ts';
-import { SharedValues } from '../shared-values.ts';
+import { WeakValueCache } from '../shared-values.ts';
 import { ProgramSearch, linkProgram, type PatternProgram } from './pattern-program.ts';
 
 /**
@@ -47,8 +47,8 @@ function loadRe2(): typeof Re2 {
   return createRequire(import.meta.url)('re2js') as typeof Re2;
 }
 
-const problems = new SharedValues<{ readonly problem: string | undefined }>();
-const searches = new SharedValues<() => StreamSearch>();
+const problems = new WeakValueCache<{ readonly problem: string | undefined }>();
+const searches = new WeakValueCache<() => StreamSearch>();
 
 /** Explains why a pattern cannot be used, or returns undefined if it is valid or absent. */
 export function patternProblem(pattern: string | undefined): string | undefined {

@@ -46,7 +46,7 @@ interface Step {
   readonly op: number;
   readonly next: number;
   /** The second branch, or the `emptyWidthFlags`. */
-  readonly other: number;
+  readonly argument: number;
 }
 
 /**
@@ -70,7 +70,7 @@ export function linkProgram({ start, inst }: CompiledPattern): PatternProgram {
       instruction,
       op: isBranch ? op.alt : instruction.op,
       next: isLast ? 0 : numberOf(instruction.out),
-      other: isBranch ? numberOf(instruction.arg) : instruction.arg,
+      argument: isBranch ? numberOf(instruction.arg) : instruction.arg,
     });
   }
   return { steps };
@@ -83,8 +83,8 @@ export class ProgramSearch implements StreamSearch {
   /** For each step, the position in the text at which it was reached last. */
   readonly #reachedAt: Int32Array;
   /** The steps to run for the current character, and those to run for the next. */
-  #waiting: number[] = [];
-  #advanced: number[] = [];
+  #currentSteps: number[] = [];
+  #nextSteps: number[] = [];
   #unread = '';
   #position = 0;
   #previous = noCharacter;
@@ -134,8 +134,8 @@ export class ProgramSearch implements StreamSearch {
   }
 
   #advance(character: number): void {
-    const waiting = this.#waiting;
-    const advanced = this.#advanced;
+    const waiting = this.#currentSteps;
+    const advanced = this.#nextSteps;
     const position = ++this.#position;
     const flags = emptyWidthFlagsBetween(this.#previous, character);
     // A match may begin anywhere.
@@ -146,12 +146,12 @@ export class ProgramSearch implements StreamSearch {
       this.#stepsLeft--;
       if (step.op > op.nop) {
         if (step.instruction.matchRune(character)) advanced.push(step.next);
-      } else if (step.op === op.alt) waiting.push(step.next, step.other);
+      } else if (step.op === op.alt) waiting.push(step.next, step.argument);
       else if (step.op === op.match) this.#isFound = true;
-      else if (step.op === op.emptyWidth && (step.other & ~flags) === 0) waiting.push(step.next);
+      else if (step.op === op.emptyWidth && (step.argument & ~flags) === 0) waiting.push(step.next);
     }
-    this.#waiting = advanced;
-    this.#advanced = waiting;
+    this.#currentSteps = advanced;
+    this.#nextSteps = waiting;
     this.#previous = character;
   }
 }

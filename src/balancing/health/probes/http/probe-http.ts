@@ -9,7 +9,7 @@ import {
   failed,
   failedWithStatus,
   failureReasons,
-  isDeclined,
+  isDecliningClients,
   passed,
   type ProbeOutcome,
 } from '../../policy/outcome.ts';
@@ -50,7 +50,7 @@ function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
     const abandon = (): ProbeOutcome => {
       const [outcome] = [...pending].flatMap((index) => {
         const timeoutOutcome = running.get(index)?.abandon();
-        return timeoutOutcome === undefined ? [] : nameRequest(timeoutOutcome, index);
+        return timeoutOutcome === undefined ? [] : withRequestNumber(timeoutOutcome, index);
       });
       pending.clear();
       return outcome ?? failed('AnswerTimeout');
@@ -60,7 +60,7 @@ function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
       const attempt = request(target, timeoutMs, (outcome) => {
         if (!pending.delete(index) || (outcome.kind === 'passed' && pending.size > 0)) return;
         abandon();
-        onOutcome(nameRequest(outcome, index));
+        onOutcome(withRequestNumber(outcome, index));
       });
       running.set(index, attempt);
     }
@@ -69,11 +69,11 @@ function requireAll(requests: readonly ProbeFunction[]): ProbeFunction {
 }
 
 /**
- * Adds the number of the request to a failure, but only for a wrong response (`isDeclined`). A dead server fails all
+ * Adds the number of the request to a failure, but only for a wrong response (`isDecliningClients`). A dead server fails all
  * requests, in any order.
  */
-function nameRequest(outcome: ProbeOutcome, index: number): ProbeOutcome {
-  if (outcome.kind !== 'failed' || !isDeclined(outcome.reason)) return outcome;
+function withRequestNumber(outcome: ProbeOutcome, index: number): ProbeOutcome {
+  if (outcome.kind !== 'failed' || !isDecliningClients(outcome.reason)) return outcome;
   return { ...outcome, status: `request ${index + 1}: ${outcome.status ?? failureReasons[outcome.reason]}` };
 }
 

@@ -11,7 +11,7 @@ export class SearchQueue {
   static readonly #byTimers = new WeakMap<Timers, SearchQueue>();
   readonly #timers: Timers;
   readonly #waiting = new Set<Slice>();
-  #isDue = false;
+  #isScheduled = false;
 
   /** The queue of the thread that has these timers. */
   static of(timers: Timers): SearchQueue {
@@ -31,10 +31,10 @@ export class SearchQueue {
   }
 
   #schedule(): void {
-    if (this.#isDue || this.#waiting.size === 0) return;
-    this.#isDue = true;
+    if (this.#isScheduled || this.#waiting.size === 0) return;
+    this.#isScheduled = true;
     this.#timers.after(0, () => {
-      this.#isDue = false;
+      this.#isScheduled = false;
       const [slice] = this.#waiting;
       if (slice === undefined) return;
       this.#waiting.delete(slice);

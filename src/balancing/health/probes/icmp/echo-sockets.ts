@@ -68,11 +68,11 @@ export class EchoSockets {
 
   #poll(): void {
     this.#cancelPoll = undefined;
-    for (const [family, fd] of this.#fds) this.#drain(family, fd);
+    for (const [family, fd] of this.#fds) this.#readReplies(family, fd);
     if (this.#waiting.size > 0) this.#cancelPoll = this.#timers.after(pollMs, () => this.#poll());
   }
 
-  #drain(family: IpFamily, fd: number): void {
+  #readReplies(family: IpFamily, fd: number): void {
     const libc = this.#libc();
     for (let i = 0; i < packetsPerPoll; i++) {
       const length = libc.recv(fd, this.#buffer, this.#buffer.length, 0);

@@ -1,5 +1,5 @@
 import { startScript, type ScriptResult } from '#runtime';
-import { failed, passed, voided, type ProbeOutcome } from '../../policy/outcome.ts';
+import { failed, passed, voidOutcome, type ProbeOutcome } from '../../policy/outcome.ts';
 import type { ProbeSpecOf } from '../../probe-spec.ts';
 import { misconfiguredProbe, type ProbeEnvironment, type ProbeFunction } from '../attempt.ts';
 
@@ -29,7 +29,7 @@ export function prepareScript(
  * outcome, which counts neither as a success nor as a failure.
  */
 function outcomeOf(result: ScriptResult, setsWeight: boolean): ProbeOutcome {
-  if (result.kind === 'refused') return voided('Misconfigured');
+  if (result.kind === 'refused') return voidOutcome('Misconfigured');
   if (result.kind === 'killed') return { kind: 'failed', reason: 'ScriptFailed', status: result.signal };
   if (result.status === 0) return passed;
   if (setsWeight && result.status >= 2) return { kind: 'passed', weight: result.status - 2 };

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import {
   failed,
   passed,
-  voided,
+  voidOutcome,
   type ProbeOutcome,
 } from '../../../../../src/balancing/health/policy/outcome.ts';
 import {
@@ -20,7 +20,7 @@ const outcomes: Readonly<Record<string, ProbeOutcome>> = {
   p: passed,
   f: failed('ConnectTimeout'),
   r: failed('ConnectionRefused'),
-  v: voided('ProberLate'),
+  v: voidOutcome('ProberLate'),
 };
 const newDown: CheckStart = { kind: 'new', initialState: 'Down' };
 const newUp: CheckStart = { kind: 'new', initialState: 'Up' };
@@ -74,7 +74,7 @@ describe('a verdict', () => {
   it('is the same object where nothing changed', () => {
     const checkState = firstCheckState(keptUp, 0);
     assert.equal(nextCheckState(checkState, passed, policy, 1), checkState);
-    assert.equal(nextCheckState(checkState, voided('LocalResources'), policy, 1), checkState);
+    assert.equal(nextCheckState(checkState, voidOutcome('LocalResources'), policy, 1), checkState);
   });
 
   it('turns exactly when a row of contradictions reaches its threshold', () => {

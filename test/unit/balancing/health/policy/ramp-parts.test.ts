@@ -38,10 +38,10 @@ describe('a server in a ramp', () => {
   function play(open: number, ...periods): RampServer {
     const server = new RampServer({ weight: 1, open, closed: 0, total: 0 }, 0);
     server.share = 0.5;
-    server.read(server.reading);
+    server.recordReading(server.reading);
     for (const [now, got] of periods) {
-      server.read({ ...server.reading, open: now, total: server.reading.total + got });
-      server.correct(100, 1000);
+      server.recordReading({ ...server.reading, open: now, total: server.reading.total + got });
+      server.adjustEstimate(100, 1000);
     }
     return server;
   }
@@ -81,7 +81,7 @@ describe('a server in a ramp', () => {
 
   it('survives a reset of the counters', () => {
     const server = play(0, [0, 50]);
-    server.read({ ...server.reading, total: 0 });
+    server.recordReading({ ...server.reading, total: 0 });
     assert.equal(server.arrivals, 0);
   });
 
@@ -128,7 +128,7 @@ describe('a server in a ramp', () => {
   it('has at most three open connections that count, and no more overlooked than open', () => {
     const follow = (open: number) => {
       const server = play(10, [open, 50]);
-      server.followCount();
+      server.followOpenCount();
       return server.idleEstimate;
     };
     assert.deepEqual([4, 12, 20].map(follow), [4, 10, 17]);
@@ -148,7 +148,7 @@ describe('a server in a ramp', () => {
 });
 
 describe('a new server beside one with long-lived connections', () => {
-  const settings = { countedMs: 120_000, isPersistent: true, minFactor: 0 };
+  const settings = { closedCountedForMs: 120_000, isPersistent: true, minFactor: 0 };
 
   /** @returns the weights of each second. The new server gets no connections, so only time raises its weight. */
   function play(seconds: number, { weight = 100, ...more } = {}) {

@@ -44,7 +44,7 @@ describe('a checker with a prober on its own thread', () => {
     timers: realTimers,
     logger: quiet,
     startWorker: startProbeWorker,
-    onCheckStates: () => {},
+    onCheckStatesChanged: () => {},
     allowLoopback: true,
   };
 
@@ -122,7 +122,7 @@ describe('a checker whose thread fails', () => {
       nowMs: () => time.monotonicMs(),
       timers: time,
       logger: quiet,
-      onCheckStates: () => {},
+      onCheckStatesChanged: () => {},
       startWorker: (_settings, workerEvents) => {
         const mine: ProberCommand[] = [];
         orders.push(mine);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { RealServerResource, VirtualServiceResource } from '#api';
-import { recallServedAddresses } from '#plan';
+import { rebuildAddressRecords } from '#plan';
 import { addressPool, ModelDirector, realServer, virtualService } from '../world.ts';
 
 const names = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
@@ -29,7 +29,7 @@ function loseLedger(director: ModelDirector): ModelDirector {
   Object.assign(next.host, director.host);
   const { virtualServices = [], realServers = [], addressPools = [] } = director.input;
   next.allocations = {
-    addresses: recallServedAddresses({}, { virtualServices, realServers, addressPools }, next.host.observe()),
+    addresses: rebuildAddressRecords({}, { virtualServices, realServers, addressPools }, next.host.observe()),
     marks: {},
   };
   next.ownedVips = director.ownedVips;

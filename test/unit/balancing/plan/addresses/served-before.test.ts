@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { parseResource } from '#api';
 import { parseIpAddress } from '#base';
 import { listReportTargets } from '../../../../../src/director/endpoint/report-targets.ts';
-import { listServedBefore, type DesiredState } from '#plan';
+import { listGrandfatheredEntries, type DesiredState } from '#plan';
 import { virtualServiceObject } from '../../../../support/objects.ts';
 import { ModelDirector, addressPool, desire, facts, realServer, virtualService } from '../world.ts';
 
@@ -129,7 +129,9 @@ describe('the kernel that a process finds', () => {
       realServers: [realServer('git', 'git', ['10.0.0.11']), realServer('range', 'range', ['10.0.0.12'])],
     });
     director.pass();
-    const found = listServedBefore(director.host.observe()).map((one) => `${one.vip} ${one.rip}:${one.port}`);
+    const found = listGrandfatheredEntries(director.host.observe()).map(
+      (one) => `${one.vip} ${one.rip}:${one.port}`,
+    );
     assert.deepEqual(found.toSorted(), [
       '192.0.2.10 10.0.0.11:22',
       '192.0.2.11 10.0.0.12:10248',

@@ -6,7 +6,7 @@ import {
   describeConflictingWriter,
   entryOfChange,
   isRepair,
-  likelyWriter,
+  describeLikelyWriter,
   noRepairs,
   recordRepairs,
   withholdRepairs,
@@ -157,7 +157,7 @@ describe('a conflicting writer', () => {
   ];
   for (const [name, interfaces, processes, expected] of owners) {
     it(`suspects ${name}`, () => {
-      const suspect = likelyWriter({ interfaces, processes });
+      const suspect = describeLikelyWriter({ interfaces, processes });
       if (expected === undefined) assert.equal(suspect, undefined);
       else assert.match(suspect ?? '', expected);
       const sentence = describeConflictingWriter(repairs(0, 1, 2).contested, { interfaces, processes });

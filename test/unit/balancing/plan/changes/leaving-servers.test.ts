@@ -2,8 +2,15 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { serviceFlags } from '#ipvs/pure';
 import { computeChanges } from '#plan';
-import { countUdpPorts, moveDrain, stepDrain } from '../../../../../src/balancing/plan/changes/drain.ts';
-import { findRegrouped, listMovingServers } from '../../../../../src/balancing/plan/changes/regrouped.ts';
+import {
+  countUdpPorts,
+  shiftDrainTimes,
+  stepDrain,
+} from '../../../../../src/balancing/plan/changes/drain.ts';
+import {
+  findSuccessorService,
+  listRegroupedEntries,
+} from '../../../../../src/balancing/plan/changes/regrouped.ts';
 import {
   busy,
   desire,
@@ -177,8 +184,8 @@ it('a service that was deleted while the director was down drains by its stored 
 
 it('a clock that is set forward moves a drain, but not the end of a pod', () => {
   const record = { sinceMs: 1, deadlineMs: 5, idleSinceMs: 2 };
-  assert.deepEqual(moveDrain(record, 10), { sinceMs: 11, deadlineMs: 15, idleSinceMs: 12 });
-  assert.equal(moveDrain({ ...record, ownDeadlineMs: 5 }, 10).deadlineMs, 5);
+  assert.deepEqual(shiftDrainTimes(record, 10), { sinceMs: 11, deadlineMs: 15, idleSinceMs: 12 });
+  assert.equal(shiftDrainTimes({ ...record, ownDeadlineMs: 5 }, 10).deadlineMs, 5);
 });
 
 describe('a change that needs new rules', () => {
@@ -244,9 +251,9 @@ describe('a change of portGrouping', () => {
   it('lets a new process see which servers were in use', () => {
     const director = servingDirector();
     withServers(director, serverA, realServer('b', 'web', ['10.0.0.6'], { weight: 0 })).pass();
-    assert.deepEqual(listMovingServers(director.host.table, director.desired), []);
+    assert.deepEqual(listRegroupedEntries(director.host.table, director.desired), []);
     regroup(director, 'Together').plan();
-    assert.deepEqual(listMovingServers(director.host.table, director.desired), [`${markKey} 10.0.0.5:0`]);
+    assert.deepEqual(listRegroupedEntries(director.host.table, director.desired), [`${markKey} 10.0.0.5:0`]);
   });
 });
 
@@ -266,7 +273,7 @@ it('a regrouped server is found only in a service that has its VIP and one of it
     virtualServices,
     realServers: ['a', 'b', 'c'].map((name) => realServer(name, name, ['10.0.0.5'])),
   });
-  const find = (key, port: number) => findRegrouped(key, { rip: '10.0.0.5', port }, desired);
+  const find = (key, port: number) => findSuccessorService(key, { rip: '10.0.0.5', port }, desired);
   const key = { kind: 'address', protocol: 'TCP', vip: '192.0.2.10', port: 80 };
   assert.equal(find(key, 80).server.owner.name, 'c');
   assert.equal(find(key, 8080).server, undefined, 'another target port is another server');

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { rulesOfVip } from '#host-network/pure';
-import { findLeftovers } from '../../../../../src/balancing/plan/changes/leftover-rules.ts';
+import { findServiceRuleNeeds } from '../../../../../src/balancing/plan/changes/leftover-rules.ts';
 import {
   addressPool,
   busy,
@@ -43,7 +43,7 @@ describe('the rules for NAT stay while the kernel has a NAT server that leaves',
   ])
     it(what, () =>
       assert.equal(
-        findLeftovers({ desired, observed: serviceOf(inKernel) })?.hasLeavingNat ?? false,
+        findServiceRuleNeeds({ desired, observed: serviceOf(inKernel) })?.hasLeavingNat ?? false,
         expected,
       ),
     );

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { withoutStrongerSysctls } from '../../../../../src/balancing/plan/changes/stronger-sysctls.ts';
+import { withoutAdminRaisedSysctls } from '../../../../../src/balancing/plan/changes/stronger-sysctls.ts';
 import { servingDirector } from '../world.ts';
 
 describe('a setting of the administrator', () => {
@@ -38,7 +38,7 @@ describe('a setting of the administrator', () => {
   for (const [path, needed, now, before, result] of cases) {
     it(`${path}=${now}, at first ${before ?? now}, ${result} if ${needed} is needed`, () => {
       const first = before === undefined ? {} : { [path]: before };
-      const profile = withoutStrongerSysctls(new Map([[path, needed]]), new Map([[path, now]]), first);
+      const profile = withoutAdminRaisedSysctls(new Map([[path, needed]]), new Map([[path, now]]), first);
       assert.equal(profile.has(path) ? 'is written' : 'stays', result);
     });
   }

@@ -4,7 +4,7 @@ import type { RealServerResource } from '#api';
 import { Caches, runToCompletion } from '#base';
 import { acceptServices } from '../../../../../src/balancing/plan/desired/acceptance.ts';
 import { keyResources } from '../../../../../src/balancing/plan/desired/keyed-resources.ts';
-import { hostRulesOf } from '../../../../../src/balancing/plan/desired/host-rules.ts';
+import { hostPlanInputsOf } from '../../../../../src/balancing/plan/desired/host-rules.ts';
 import type { DesiredState, DesiredStateInput } from '#plan';
 import { limitServerEntries } from '../../../../../src/balancing/plan/real-servers/entry-limit.ts';
 import { groupRealServers } from '../../../../../src/balancing/plan/real-servers/group-real-servers.ts';
@@ -42,7 +42,7 @@ const reasonsOf = ({ rejections }: Pick<DesiredState, 'rejections'>) =>
 function acceptFresh(input: DesiredStateInput) {
   const caches = new Caches();
   const keyed = { ...input, ...keyResources(input, caches), lastAccepted: undefined };
-  return runToCompletion(acceptServices(keyed, hostRulesOf(keyed, caches), caches));
+  return runToCompletion(acceptServices(keyed, hostPlanInputsOf(keyed, caches), caches));
 }
 
 describe('the limit of real server entries', () => {
@@ -78,7 +78,7 @@ describe('the limit of real server entries', () => {
   function limit(
     virtualServices: DesiredStateInput['virtualServices'],
     realServers: readonly RealServerResource[],
-    entriesBefore = 0,
+    entryCountAtStartup = 0,
   ) {
     const input = {
       virtualServices,
@@ -94,7 +94,9 @@ describe('the limit of real server entries', () => {
     );
     const caches = new Caches();
     const refusals = new RejectionList();
-    const cut = () => [...limitServerEntries(groups, { hasSlices: false, entriesBefore }, refusals, caches)];
+    const cut = () => [
+      ...limitServerEntries(groups, { hasSlices: false, entryCountAtStartup }, refusals, caches),
+    ];
     const limited = cut();
     const reasons = reasonsOf({ rejections: refusals.list });
     assert.ok(

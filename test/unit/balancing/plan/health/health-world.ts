@@ -10,7 +10,7 @@ import {
   type DesiredState,
   type DesiredStateInput,
   type HealthMemory,
-  type HealthView,
+  type HealthObservations,
   type ServiceHealth,
 } from '#plan';
 import { desire } from '../world.ts';
@@ -92,14 +92,14 @@ export class HealthWorld {
   }
 
   evaluate(wasIsolated = false): this {
-    const view: HealthView = {
+    const observations: HealthObservations = {
       stateOf: (entry) => this.#checkStates.get(entry),
-      weightOf: (key, server) => this.table.get(key)?.realServers.get(server)?.config.weight,
+      kernelWeightOf: (key, server) => this.table.get(key)?.realServers.get(server)?.config.weight,
       isUplinkDown: this.isUplinkDown,
       wasIsolated,
     };
     const answer = applyHealth(
-      { desired: this.desired, view, memory: this.memory, nowMs: this.nowMs },
+      { desired: this.desired, observations, memory: this.memory, nowMs: this.nowMs },
       this.#caches,
     );
     this.effective = answer.desired;

@@ -153,7 +153,7 @@ describe('the reach of a service', () => {
     [
       'only its own files drain the servers',
       () => open({}, { weight: 0 }),
-      { hasOwnObjects: true },
+      { mayPeersDiffer: true },
       true,
       false,
     ],
@@ -161,7 +161,7 @@ describe('the reach of a service', () => {
   ] as const)
     it(`if ${what}`, () => {
       const reach = reachOf(world(), rules);
-      assert.deepEqual([reach?.isLost, reach?.hasFallback], [isLost, hasFallback]);
+      assert.deepEqual([reach?.hasNoWorkingServer, reach?.hasFallback], [isLost, hasFallback]);
     });
 
   it('has no fallback in a sorry server that only isolation keeps in use', () => {
@@ -175,7 +175,7 @@ describe('the reach of a service', () => {
     const reachWith = (more) => {
       const { desired, memory } = open({}, { weight: 0 });
       const services = new Map([[service, { ...desired.services.get(service), ...more }]]);
-      return reachOf({ desired: { ...desired, services }, memory })?.isLost;
+      return reachOf({ desired: { ...desired, services }, memory })?.hasNoWorkingServer;
     };
     assert.deepEqual(
       [reachWith({ omitsPeers: true }), reachWith({ omitsPeers: true, isForProbes: true })],

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { Caches } from '#base';
 import { schedulerNames } from '#api';
 import {
-  isServedAnywhere,
+  survivesDirectorChange,
   quiesceDirector,
   tableWithoutMaintenance,
   withdrawRoutedVips,
@@ -150,7 +150,7 @@ describe('a director in maintenance', () => {
         realServers: [a, b],
       });
       const [service = assert.fail()] = [...desired.services.values()];
-      return isServedAnywhere(service, desired);
+      return survivesDirectorChange(service, desired);
     };
     const direct = { scheduler: 'mh', forwarding: { method: 'DR' } };
     assert.equal(isServed('203.0.113.10', direct), true);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { Caches, objectKey } from '#base';
-import { takeOutRefusing } from '#plan';
+import { takeOutRefusingServers } from '#plan';
 
 const owner = { kind: 'VirtualService', namespace: 'shop', name: 'web' };
 
@@ -19,7 +19,11 @@ function weighRefusing({ own = {}, other = {}, scheduler = 'wlc', ftpPort }): nu
     ruleSources: { parts: new Map([[objectKey(owner), { ftp: ftpPort && [{ port: ftpPort }] }]]) },
   };
   const refusals = new Map([['10.0.0.0:80', 'New']]);
-  const { services } = takeOutRefusing(desired, { refusals, hasDroppedResets: false }, new Caches()).desired;
+  const { services } = takeOutRefusingServers(
+    desired,
+    { refusals, hasDroppedResets: false },
+    new Caches(),
+  ).desired;
   return services.get('web').realServers.get('10.0.0.0:80').config.weight;
 }
 
@@ -39,5 +43,5 @@ for (const [when, setUp, weight] of [
 it('a client whose refusal was hidden can still move after the server has returned', () => {
   const desired = { services: new Map(), ruleSources: { parts: new Map() } };
   const input = { refusals: new Map(), hasDroppedResets: true };
-  assert.equal(takeOutRefusing(desired, input, new Caches()).desired.hasDroppedResets, true);
+  assert.equal(takeOutRefusingServers(desired, input, new Caches()).desired.hasDroppedResets, true);
 });

@@ -31,7 +31,7 @@ class Editing extends ModelDirector {
     );
     const result = applyHealth({
       desired,
-      view: { stateOf, weightOf: () => undefined },
+      observations: { stateOf, kernelWeightOf: () => undefined },
       memory: this.#memory,
       nowMs,
     });

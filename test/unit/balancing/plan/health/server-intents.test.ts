@@ -23,11 +23,11 @@ function evaluate(state, { spec = {}, server = {}, pod = endpoint(first), other 
     realServers: [own, others],
     realServerSlices: [slice(own, [pod]), slice(others, [second])],
   });
-  const view = {
+  const observations = {
     stateOf: (entry: string) => (entry.includes(first) ? state : other),
-    weightOf: (_service: string, name: string) => (name.includes(first) ? inKernel : undefined),
+    kernelWeightOf: (_service: string, name: string) => (name.includes(first) ? inKernel : undefined),
   };
-  const result = applyHealth({ desired, view, memory: noHealthMemory, nowMs: 1000 });
+  const result = applyHealth({ desired, observations, memory: noHealthMemory, nowMs: 1000 });
   return { ...result, server: result.desired.services.get(webKey).realServers.get(`${first}:80`) };
 }
 
@@ -116,7 +116,7 @@ describe('new servers', () => {
   it('that are nodes start three seconds after the first is up, unless one is in use', () => {
     const service = { policy: { startDelayMs: 3000 } };
     const [down, passing, inUse] = [{ isUp: false }, { isUp: true }, { isUp: true, isInUse: true }];
-    const started = { base: service, startsAtMs: 3000 };
+    const started = { declared: service, startsAtMs: 3000 };
     assert.deepEqual(
       [
         findNodeStartTime(service, undefined, [down], 0),
@@ -138,9 +138,9 @@ describe('new servers', () => {
     ['beside one of weight 0', true, [awaited, [{ config: { weight: 0 } }, { isUp: true }]]],
     ['beside a sorry server', true, [awaited, [{ ...member, isSorry: true }, { isUp: true }]]],
     ['beside one that only refuses', true, [awaited, [{ ...member, refuses: true }, { isUp: true }]]],
-    ['for a quorum', true, [awaited, [member, { isUp: true }]], { hasOwnQuorum: true }],
+    ['for a quorum', true, [awaited, [member, { isUp: true }]], { hasConfiguredQuorum: true }],
     ['for a panic threshold', true, [awaited, [member, { isUp: true }]], { panicThresholdPercent: 1 }],
-    ['if they are nodes that nobody has checked yet', true, [[{ ...member, members: [] }]]],
+    ['if they are nodes that nobody has checked yet', true, [[{ ...member, endpointCount: [] }]]],
     ['not if they start as up', false, [[{ ...member, check: { initialState: 'Up' } }]]],
   ] as const)
     it(`are awaited: ${what}`, () => {
@@ -172,13 +172,13 @@ describe('one service', () => {
         ]);
         return [key, { ...service, policy: { ...service.policy, ...policy }, realServers: new Map(servers) }];
       });
-      const view = {
+      const observations = {
         stateOf: (entry: string) => states[/(\d):\d+$/.exec(entry)[1]] ?? up,
-        weightOf: () => undefined,
+        kernelWeightOf: () => undefined,
       };
       const result = applyHealth({
         desired: { ...declared, services: new Map(services) },
-        view,
+        observations,
         memory,
         nowMs,
       });
@@ -222,7 +222,7 @@ describe('one service', () => {
   });
 
   it('needs no new delay for its nodes after a change of portGrouping', () => {
-    const nodes = Object.fromEntries([80, 0].map((port) => [`${first}:${port}`, { members: [] }]));
+    const nodes = Object.fromEntries([80, 0].map((port) => [`${first}:${port}`, { endpointCount: [] }]));
     const regroupAfter = (nowMs: number) => {
       const apply = open({}, nodes, { startDelayMs: 3000 });
       for (const atMs of [0, nowMs]) apply({}, {}, atMs);

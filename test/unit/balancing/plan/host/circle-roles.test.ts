@@ -1,7 +1,7 @@
 /** "Use a director as a real server" in docs/guides/virtual-services.md. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { breakLoops } from '../../../../../src/balancing/plan/host/forwarding-loops.ts';
+import { breakForwardingLoops } from '../../../../../src/balancing/plan/host/forwarding-loops.ts';
 
 const vips = ['192.0.2.10', '192.0.2.11'];
 const master = { isMaster: true, heldVips: vips, loopbackVips: vips, livePeers: ['peer'] };
@@ -17,7 +17,7 @@ function plan(vrrpRole, { servers = {}, isRouted = false, directors = ['own', 'p
     }),
   );
   const [service, warnings] = [{ realServers }, []];
-  breakLoops(
+  breakForwardingLoops(
     { services: [{ service, claims: vips.map((vip) => ({ vip })) }] },
     {
       vrrpRole,

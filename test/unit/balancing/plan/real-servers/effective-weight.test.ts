@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import { effectiveWeightOf } from '#plan';
+import { advisedToKernelWeight } from '#plan';
 import { toSchedulerWeights } from '../../../../../src/balancing/plan/real-servers/effective-weight.ts';
 
 /** The kernel's own loop (ip_vs_sh_reassign): who gets how many of the 256 buckets. */
@@ -29,7 +29,7 @@ describe('weights that follow the load', () => {
     ['sed', 1, 1],
   ] as const)
     it(`${advised} is ${expected} under ${scheduler}`, () =>
-      assert.equal(effectiveWeightOf(scheduler, advised), expected));
+      assert.equal(advisedToKernelWeight(scheduler, advised), expected));
 });
 
 describe('kernel weights', () => {
