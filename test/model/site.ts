@@ -26,7 +26,7 @@ interface Node {
   readonly keepalived: Keepalived;
   readonly stateDirectory: string;
   process?: DirectorProcess;
-  heard: LastMessages;
+  lastMessagesOf: LastMessages;
   loopbackVips: readonly string[];
 }
 
@@ -70,7 +70,7 @@ export class Site {
     await clock.advance(ms);
     const isBeat = clock.nowMs - this.#beatMs >= beatMs;
     if (isBeat) this.#beatMs = clock.nowMs;
-    for (const { process, heard } of this.nodes.values()) {
+    for (const { process, lastMessagesOf: heard } of this.nodes.values()) {
       if (isBeat) heard.beat();
       process?.prober.tick();
     }
@@ -155,7 +155,13 @@ export class Site {
       const machine = new Machine(number, { resolve: (ip, asker) => this.#resolve(ip, asker) });
       const stateDirectory = `${this.#folder}/n${number}`;
       const keepalived = new Keepalived(machine, stateDirectory);
-      const node = { machine, keepalived, stateDirectory, heard: new LastMessages(), loopbackVips: [] };
+      const node = {
+        machine,
+        keepalived,
+        stateDirectory,
+        lastMessagesOf: new LastMessages(),
+        loopbackVips: [],
+      };
       this.nodes.set(number, node);
       this.#keepLoopbacks();
       this.source.assign?.();
@@ -191,7 +197,7 @@ export class Site {
   async #start(node: Node, withoutApiMs = 0): Promise<void> {
     const { machine, stateDirectory } = node;
     const { number } = machine;
-    node.heard = new LastMessages();
+    node.lastMessagesOf = new LastMessages();
     node.process = new DirectorProcess({
       world: this.world,
       machine,
@@ -223,9 +229,14 @@ export class Site {
         (one) => messageTags[one] === bytes.toString('latin1', 0, 2),
       );
       for (const other of this.nodes.values())
-        if (other !== node) other.heard.note(kind, nodeAddress(node.machine.number), bytes);
+        if (other !== node) other.lastMessagesOf.note(kind, nodeAddress(node.machine.number), bytes);
     };
-    return { send, heard: (kind: string) => node.heard.list(kind), listen() {}, followCluster() {} };
+    return {
+      send,
+      lastMessagesOf: (kind: string) => node.lastMessagesOf.list(kind),
+      listen() {},
+      setClusterDirectors() {},
+    };
   }
 }
 

@@ -32,7 +32,7 @@ export interface FitnessOptions {
   /** Undefined without a cluster. */
   readonly nodeName?: string | undefined;
   /** Undefined in a process that does not serve. */
-  readonly peers?: Pick<Peers, 'heard' | 'send' | 'followCluster'> | undefined;
+  readonly peers?: Pick<Peers, 'lastMessagesOf' | 'send' | 'setClusterDirectors'> | undefined;
   readonly bgp?: { readonly state: BgpState | undefined } | undefined;
 }
 
@@ -85,7 +85,7 @@ export class FitnessMonitor {
     const nowMs = clock.monotonicMs();
     const isStarting = nowMs - (this.#startedMs ??= nowMs) < startupMs;
     const clusterDirectors = view.cluster?.facts.peers?.map(({ ip }) => ip);
-    if (clusterDirectors !== undefined) peers?.followCluster(clusterDirectors);
+    if (clusterDirectors !== undefined) peers?.setClusterDirectors(clusterDirectors);
     const directors =
       declared.vips.length === 0 ? [] : (clusterDirectors ?? configuration.failover?.directors ?? []);
     const hasPeers = directors.length > 1;

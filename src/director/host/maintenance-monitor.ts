@@ -139,7 +139,9 @@ export class MaintenanceMonitor {
    */
   #isHeldElsewhere(service: string, desired: DesiredState | undefined): boolean {
     const { failover } = this.#host;
-    return failover !== undefined && this.#hasOnlyVips(service, desired, (vip) => failover.isElsewhere(vip));
+    return (
+      failover !== undefined && this.#hasOnlyVips(service, desired, (vip) => failover.isHeldElsewhere(vip))
+    );
   }
 
   #hasOnlyVips(

@@ -43,7 +43,7 @@ export class OrphanedConnections {
     this.#table = table;
     this.#failover = failover;
     this.#logger = logger;
-    failover.peerSync.onInherited = (connection) => {
+    failover.peerSync.onInheritedConnection = (connection) => {
       if (this.#waiting.length < maxWaiting && this.#findMissing(connection).length > 0)
         this.#waiting.push(connection);
     };
@@ -68,7 +68,7 @@ export class OrphanedConnections {
     );
     try {
       const outcomes = await this.#table.apply([...additions.values()]);
-      await this.#failover.peerSync.bindConnections(connections);
+      await this.#failover.peerSync.rebindToServers(connections);
       await sleep(bindingMs);
       const failure = outcomes.find((outcome) => outcome !== 'done');
       if (failure !== undefined) throw failure;

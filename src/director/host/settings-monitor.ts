@@ -1,6 +1,6 @@
 import type { DirectorConfiguration } from '#api';
 import { isSameInputs, type Logger } from '#base';
-import { warnOfSettings, type SettingFacts } from '#failover';
+import { listSettingWarnings, type SettingFacts } from '#failover';
 import { nodePathAddress, nodePathDevices, type ObservedAddress } from '#host-network';
 import type { ProblemStatus } from '../source/desired-source.ts';
 
@@ -12,7 +12,7 @@ export function findSettingProblems(
   { failover }: DirectorConfiguration,
   facts?: SettingFacts,
 ): readonly ProblemStatus[] {
-  const warnings = failover === undefined ? [] : warnOfSettings(failover, facts);
+  const warnings = failover === undefined ? [] : listSettingWarnings(failover, facts);
   return warnings.map((warning) => ({ ...warning, object: undefined, severity: 'warning' }));
 }
 

@@ -16,7 +16,7 @@ import {
   standaloneLabels,
   type BgpState,
   type PasswordReader,
-  type TurnPeers,
+  type PeerMessaging,
 } from '#bgp';
 import { isOwnAddress } from '#host-network';
 import type { DesiredState } from '#plan';
@@ -36,7 +36,7 @@ export interface BgpFollowerOptions {
   readonly secrets: ReferenceStore;
   readonly host?: Pick<Host, 'keepBfdPorts'> | undefined;
   /** Exchanges messages with the other directors. */
-  readonly peers?: TurnPeers | undefined;
+  readonly peers?: PeerMessaging | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;

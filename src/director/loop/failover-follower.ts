@@ -8,7 +8,7 @@ import {
   type Clock,
   type Logger,
 } from '#base';
-import { formatVips, type DirectorHealth, type Failover } from '#failover';
+import { formatVips, type ElectionHealth, type Failover } from '#failover';
 import {
   survivesDirectorChange,
   listRoutedVips,
@@ -63,7 +63,7 @@ export class FailoverFollower implements Follower {
   }
 
   get dueAtMs(): number | undefined {
-    if (!this.#failover.isInUse) return undefined;
+    if (!this.#failover.needsReconcile) return undefined;
     const { isDecided = true, groups = [], deadVrrpDevice, problem } = this.#state ?? {};
     // `deadVrrpDevice` is the VRRP interface if it has no link, in which case keepalived takes no part.
     const isElecting = !isDecided && groups.length > 0 && (deadVrrpDevice ?? problem) === undefined;
@@ -82,7 +82,7 @@ export class FailoverFollower implements Follower {
       packetRules,
       pools: reconciled.announcingPools,
       cluster: view.cluster?.facts,
-      priorities: this.#failover.priorityChanges,
+      priorities: this.#failover.peerPriorityChangeCount,
     };
     // An update handles all VIPs at once, so it is skipped for changes that do not affect the election, such as a new
     // weight or pod.
@@ -101,7 +101,7 @@ export class FailoverFollower implements Follower {
     return { failover: this.#state, problems: describeRelayProblem(this.#failover) };
   }
 
-  #describeRelay({ desired, progress }: Reconciled): NonNullable<DirectorHealth['relay']> {
+  #describeRelay({ desired, progress }: Reconciled): NonNullable<ElectionHealth['relay']> {
     const { traffic, state } = this.#options.host;
     return {
       uplinks: desired.ruleSources.host.uplinks ?? [],
@@ -114,7 +114,7 @@ export class FailoverFollower implements Follower {
   /** Returns what the VRRP election needs to know about this director in order to set its priority. */
   #collectElectionFacts(
     reconciled: Reconciled,
-  ): Omit<DirectorHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
+  ): Omit<ElectionHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
     const { view, declared, desired, host, maintenance, health, fitness: decision, unrouted } = reconciled;
     const caches = this.#caches;
     const rules = {
@@ -129,7 +129,7 @@ export class FailoverFollower implements Follower {
       isDrained: maintenance !== undefined,
       uplinks: host.uplinkHistory.uplinks,
       // For each service, whether this director has a working real server for it.
-      services: this.#failover.isInUse
+      services: this.#failover.needsReconcile
         ? listServiceReach(declared, health.memory, rules, caches, unrouted)
         : [],
       failingScripts: this.#options.scripts?.failing,
@@ -138,7 +138,7 @@ export class FailoverFollower implements Follower {
   }
 
   #update(
-    electionFacts: Omit<DirectorHealth, 'hasClients' | 'hasConnections'>,
+    electionFacts: Omit<ElectionHealth, 'hasClients' | 'hasConnections'>,
     desired: DesiredState,
     nowMs: number,
   ): void {

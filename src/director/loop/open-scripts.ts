@@ -41,7 +41,7 @@ export function openScripts(
   const isCurrent =
     failover?.isRunning === true && (lastStatus === undefined || lastStatus.pid === memory?.pid);
   // The callback runs when the scripts of another director have changed its VRRP priority.
-  failover?.onPriorities(wake);
+  failover?.onPeerPriorityChange(wake);
   return new DirectorScripts(configuration, {
     ...options,
     memory: isCurrent ? memory : undefined,

@@ -165,7 +165,7 @@ export class ReconcilePlanner {
     const view = source.current();
     const announcingPools = this.#declared.listAnnouncingPools(view, ledger);
     // `sharing` says which VIPs have started or stopped being shared with other directors.
-    const sharing = host.failover?.vips.follow({
+    const sharing = host.failover?.vips.updateSharingPolicy({
       directors: view.cluster && (view.cluster.facts.peers ?? noDirectors),
       addressPools: announcingPools,
       isComplete: view.isComplete,

@@ -105,7 +105,8 @@ export class StaleRouteRepair {
       return service === undefined || service.isForProbes ? [] : listVipsOf(service.key, desired);
     };
     const isResolvingOwnVip = (vip: IpAddress): boolean => {
-      if (!conflicts.isBound(vip) || failover?.isElsewhere(vip) === true) this.#absentAtMs.set(vip, nowMs);
+      if (!conflicts.isBound(vip) || failover?.isHeldElsewhere(vip) === true)
+        this.#absentAtMs.set(vip, nowMs);
       return unresolvedIps.has(vip) && nowMs - (this.#absentAtMs.get(vip) ?? this.#startMs) > resolutionMs;
     };
     const getsClients = (entry: string): boolean => {

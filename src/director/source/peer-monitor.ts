@@ -12,8 +12,8 @@ import {
 } from './settings-digest.ts';
 
 export interface PeerMonitorOptions {
-  /** The messages between directors. `heard` returns the last message of a kind from each peer. */
-  readonly peers: Pick<Peers, 'heard' | 'send'>;
+  /** The messages between directors. `lastMessagesOf` returns the last message of a kind from each peer. */
+  readonly peers: Pick<Peers, 'lastMessagesOf' | 'send'>;
   readonly version: string;
   readonly timers: Timers;
   readonly settings: FailoverSettings;
@@ -46,14 +46,14 @@ export class PeerMonitor {
 
   /** Whether another director has recently said that it can take over. */
   get hasSuccessor(): boolean {
-    return [...this.#options.peers.heard('settings').values()].some(canTakeOver);
+    return [...this.#options.peers.lastMessagesOf('settings').values()].some(canTakeOver);
   }
 
   /** Compares the manifests now, because a drain cannot wait until a difference has lasted. */
   listManifestDifferences(): readonly ProblemStatus[] {
     const { peers, read, version } = this.#options;
     const digest = computeDigest(read(), version);
-    return [...peers.heard('manifests')].flatMap(([peer, bytes]) => {
+    return [...peers.lastMessagesOf('manifests')].flatMap(([peer, bytes]) => {
       const names = findDifferences(digest, bytes);
       return names === undefined ? [] : describeManifestDifference({ peer, names });
     });
@@ -85,10 +85,10 @@ export class PeerMonitor {
     peers.send(digest.bytes);
     const problems = [
       ...this.#manifests
-        .compare(peers.heard('manifests'), (bytes) => findDifferences(digest, bytes))
+        .compare(peers.lastMessagesOf('manifests'), (bytes) => findDifferences(digest, bytes))
         .map(describeManifestDifference),
       ...this.#settings
-        .compare(peers.heard('settings'), (bytes) => findSettingDifferences(settings, bytes))
+        .compare(peers.lastMessagesOf('settings'), (bytes) => findSettingDifferences(settings, bytes))
         .map(describeSettingDifference),
     ];
     if (isEqualJson(problems, this.#problems)) return;

@@ -40,8 +40,8 @@ export class PeerSecret {
     this.#options = options;
     this.#folder = join(options.stateDirectory, peersFolder);
     const copy = readText(join(this.#folder, keyEntry)) ?? '';
-    // The first line of the copy names the `origin` of the keys, which is the uid of their Secret.
-    this.#reading = { keys: parseKeys(copy, keyEntry).keys, origin: /^# (\S+)/.exec(copy)?.[1] };
+    // The first line of the copy names the `secretId` of the keys, which is the uid of their Secret.
+    this.#reading = { keys: parseKeys(copy, keyEntry).keys, secretId: /^# (\S+)/.exec(copy)?.[1] };
   }
 
   start(): void {
@@ -101,8 +101,8 @@ export class PeerSecret {
 
   #accept(keys: readonly string[], secretUid: string | undefined): void {
     const before = this.#reading;
-    this.#reading = { keys, origin: secretUid };
-    if (this.#isClosed || (before.origin === secretUid && before.keys?.join() === keys.join())) return;
+    this.#reading = { keys, secretId: secretUid };
+    if (this.#isClosed || (before.secretId === secretUid && before.keys?.join() === keys.join())) return;
     const key = before.keys?.length === 1 ? before.keys.find((oldKey) => !keys.includes(oldKey)) : undefined;
     const untilMs = this.#options.connection.clock.monotonicMs() + overlapMs;
     this.#replaced = key === undefined ? undefined : { key, untilMs };

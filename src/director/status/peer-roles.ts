@@ -15,7 +15,7 @@ import { peerReportSchema } from './status-format.ts';
 export interface PeerRolesOptions {
   /** All directors, this one included. */
   readonly directors: readonly IpAddress[];
-  readonly peers: Pick<Peers, 'heard' | 'send'>;
+  readonly peers: Pick<Peers, 'lastMessagesOf' | 'send'>;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly timers: Timers;
   readonly describeSelf: () => PeerReport;
@@ -63,9 +63,9 @@ export class PeerRoles {
 
   #describe(address: IpAddress): PeerStatus {
     const { peers, clock } = this.#options;
-    const bytes = peers.heard('state').get(address);
+    const bytes = peers.lastMessagesOf('state').get(address);
     // A director of an earlier release sends no state, but its message with its settings shows that it is alive.
-    if (bytes !== undefined || peers.heard('settings').has(address))
+    if (bytes !== undefined || peers.lastMessagesOf('settings').has(address))
       return { address, isResponding: true, report: bytes && decodeReport(bytes) };
     const before = this.#current.peers?.find((peer) => peer.address === address);
     // A peer counts as silent after `silentBeats` beats without a message.

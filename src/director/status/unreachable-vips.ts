@@ -11,23 +11,23 @@ export function rejectUnreachableVips(
   { links, addresses, uplinkHistory: { uplinks } }: HostState,
   caches: Caches,
 ): readonly Rejection[] {
-  // `unheld` are the VIPs that another director should hold, but for which no host replies. `unassigned` are those that
+  // `vipsWithoutHolder` are the VIPs that another director should hold, but for which no host replies. `vipsWithoutEligibleDirector` are those that
   // no director may hold.
-  const { unheld = [], unassigned = [] } = failover ?? {};
+  const { vipsWithoutHolder = [], vipsWithoutEligibleDirector = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
   // The first two lists have the VIPs of L2 pools without an uplink, and those that may belong on an interface that has
   // no subnet (an unnumbered link).
   return reportVipFaults(desired, [
     ...findUnannouncedVips(desired),
     ...caches.memo(adviseOnUnnumberedLinks, desired.acceptedServices.bindings, { links, addresses, uplinks }),
-    ...unassigned.map((ip) => ({
+    ...vipsWithoutEligibleDirector.map((ip) => ({
       ...fault,
       ip,
       message:
         `No director has ${ip}, because announce.l2.allowedNodes of its pool selects none. Label the node of a ` +
         'director, or correct the selector.',
     })),
-    ...unheld.map(({ vip, device }) => ({
+    ...vipsWithoutHolder.map(({ vip, device }) => ({
       ...fault,
       ip: vip,
       message:

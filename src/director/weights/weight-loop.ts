@@ -17,7 +17,7 @@ export interface WeightLoopOptions extends LoadReaderOptions {
     | {
         readonly timers: Timers;
         /** Undefined if there are no other directors. */
-        readonly peers: Pick<Peers, 'heard' | 'listen' | 'send'> | undefined;
+        readonly peers: Pick<Peers, 'lastMessagesOf' | 'listen' | 'send'> | undefined;
         /** Called when the kernel needs other weights. */
         readonly onWeights: () => void;
         /** Called when the reason for the weights of a VirtualService has changed. */
@@ -91,7 +91,7 @@ export class WeightLoop {
   explain(key: string): WeightsExplanation | undefined {
     const weights = this.#services.get(key);
     if (weights === undefined) return undefined;
-    const countingPeers = this.#options.running?.peers?.heard('counters').keys() ?? [];
+    const countingPeers = this.#options.running?.peers?.lastMessagesOf('counters').keys() ?? [];
     const peers = weights.service.reach === 'OnLink' ? [] : [...countingPeers];
     return weights.explain([
       { name: thisDirector, failure: this.#failure },

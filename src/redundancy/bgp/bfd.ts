@@ -18,14 +18,14 @@ const handshakeMs = 3000;
  * Finds the established BGP sessions whose BFD is not up. They work, so nothing else would show that failover has
  * become slow.
  *
- * `unsteady` lists the BIRD protocol names of such sessions that have only just been established. The router may still
- * have the previous BFD session, and ends BGP when that expires.
+ * `unstableProtocols` has the BIRD protocol names of the sessions among them that have only just been established.
+ * These may end again: the router may still have the previous BFD session, and ends BGP when that expires.
  */
 export async function checkBfd(
   sessions: readonly BgpSession[],
   statuses: readonly BgpSessionStatus[],
   { bird, clock }: { readonly bird: Pick<BirdProcess, 'sendCommand'>; readonly clock: Clock },
-): Promise<{ readonly warnings: readonly BgpWarning[]; readonly unsteady: readonly string[] }> {
+): Promise<{ readonly warnings: readonly BgpWarning[]; readonly unstableProtocols: readonly string[] }> {
   const withBfd = sessions.flatMap(({ protocol, spec: { bfd }, kept }, index) => {
     const status = statuses[index];
     // While an edit has to wait, BIRD runs the session with its previous settings (`kept`), which may lack BFD.
@@ -39,7 +39,7 @@ export async function checkBfd(
       : await bird.sendCommand('show bfd sessions').then(parseBfdNeighbours, () => undefined);
   const sessionsWithBfdDown = withBfd.filter(({ address }) => upAddresses?.includes(address) === false);
   return {
-    unsteady: sessionsWithBfdDown.flatMap(({ protocol, ageMs, expiryMs }) =>
+    unstableProtocols: sessionsWithBfdDown.flatMap(({ protocol, ageMs, expiryMs }) =>
       ageMs < expiryMs + handshakeMs ? protocol : [],
     ),
     warnings: sessionsWithBfdDown

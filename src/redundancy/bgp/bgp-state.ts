@@ -74,7 +74,7 @@ export function findUnannounced(
 }
 
 /** Splits the pools of the sessions into those that some session announces, and those whose sessions are all down. */
-export function listCarriedPools(
+export function classifyPoolsBySession(
   sessions: readonly BgpSession[],
   isUp: (session: BgpSession) => boolean,
 ): Pick<BgpState, 'announced' | 'interrupted'> {

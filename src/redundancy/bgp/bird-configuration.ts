@@ -3,7 +3,9 @@ import { ipBits, ipFamily, tryParseIpAddress } from '#base';
 import { routedVipDevice } from '#host-network/pure';
 import type { RoutedPool, RunningSession, BgpSession } from './sessions.ts';
 
-/** BIRD always listens. On this port, it leaves 179 to another speaker of the host. */
+/**
+ * BIRD always listens for BGP connections. It uses this port, so that 179 stays free for another speaker of the host.
+ */
 const listenPort = 9179;
 
 /**

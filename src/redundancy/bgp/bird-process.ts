@@ -92,7 +92,7 @@ export class BirdProcess {
   /** Ends all sessions. BIRD in its own container idles until it gets a configuration again. */
   async stop(): Promise<void> {
     rmSync(this.#file, { force: true });
-    // If the stop fails, `ensure` must write the file again.
+    // If the stop fails, the empty text makes `ensure` write the file again, while `configuration` stays defined.
     this.#writtenConfiguration &&= '';
     const { pid } = this.#daemon;
     if (this.#mode === 'Start') this.#daemon.signal(pid, 'SIGTERM');

@@ -5,7 +5,7 @@ export interface ProtocolReport {
   readonly state: string;
   readonly lastError: string | undefined;
   /** The number of routes that BIRD announces in the session. */
-  readonly exported: number;
+  readonly exportedRouteCount: number;
   /** Changes whenever the announced routes do. */
   readonly revision: string;
 }
@@ -32,7 +32,7 @@ export function parseProtocols(reply: string): ReadonlyMap<string, ProtocolRepor
     protocols.set(name, {
       state: field('BGP state') ?? 'Idle',
       lastError: field('Last error'),
-      exported: Number(/(\d+) exported/.exec(field('Routes') ?? '')?.[1] ?? 0),
+      exportedRouteCount: Number(/(\d+) exported/.exec(field('Routes') ?? '')?.[1] ?? 0),
       revision: [block.split('\n', 1)[0], field('Export updates'), field('Export withdraws')].join(),
     });
   }

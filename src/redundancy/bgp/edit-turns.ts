@@ -7,7 +7,7 @@
 import { compareIpAddresses, type Clock, type IpAddress } from '#base';
 import { beatMs, ReportExchange, type Peers } from '#peers';
 
-export type TurnPeers = Pick<Peers, 'heard' | 'send' | 'members'>;
+export type PeerMessaging = Pick<Peers, 'lastMessagesOf' | 'send' | 'members'>;
 
 /**
  * A director reports for this long that it is waiting before it takes its turn. That is longer than `beatMs`, after
@@ -17,10 +17,10 @@ const requestWaitMs = 1.5 * beatMs;
 /** The wait while some director sends no report. It may run an earlier release, which applies an edit at once. */
 const silentPeerWaitMs = 15_000;
 /** A session counts as working once it has lasted this long with the new settings. */
-const steadyMs = 5000;
+const minStableMs = 5000;
 
 export class EditTurns {
-  readonly #peers: TurnPeers;
+  readonly #peers: PeerMessaging;
   readonly #clock: Clock;
   /** Each list of a report has the BIRD protocol names of the sessions in that state. */
   readonly #exchange: ReportExchange<'up' | 'down' | 'waiting' | 'editing'>;
@@ -29,7 +29,7 @@ export class EditTurns {
   /** The sessions in this director's turn, with the time at which each was last edited or down. */
   readonly #editing = new Map<string, number>();
 
-  constructor(peers: TurnPeers, clock: Clock) {
+  constructor(peers: PeerMessaging, clock: Clock) {
     this.#peers = peers;
     this.#clock = clock;
     this.#exchange = new ReportExchange(peers, 'bgpSessions', clock);
@@ -47,7 +47,7 @@ export class EditTurns {
     const nowMs = this.#clock.monotonicMs();
     for (const [protocol, sinceMs] of this.#editing)
       if (down.includes(protocol)) this.#editing.set(protocol, nowMs);
-      else if (nowMs - sinceMs >= steadyMs) this.#editing.delete(protocol);
+      else if (nowMs - sinceMs >= minStableMs) this.#editing.delete(protocol);
     const waiting = new Map<string, number>();
     for (const protocol of edited) {
       const sinceMs = this.#waitingSinceMs.get(protocol) ?? nowMs;
@@ -60,8 +60,8 @@ export class EditTurns {
   }
 
   /**
-   * Whether this director may edit the session now. Among waiting directors, the lowest address goes first. One that
-   * has the last working session with the router waits.
+   * Whether this director may edit the session now. Among waiting directors, the lowest address goes first. A director
+   * waits while it has the last working session with the router.
    */
   #isNext(protocol: string, waitedMs: number): boolean {
     const { ownIp, count } = this.#peers.members;

@@ -8,6 +8,6 @@
  */
 export { BirdProcess, bgpFolder, readBirdVersion } from './bird-process.ts';
 export { isCutOffFromRouters, type BgpState } from './bgp-state.ts';
-export type { TurnPeers } from './edit-turns.ts';
+export type { PeerMessaging } from './edit-turns.ts';
 export { selectPeers, standaloneLabels } from './sessions.ts';
 export { BgpSpeaker, type PasswordReader } from './speaker.ts';

@@ -190,30 +190,32 @@ function chooseAddresses(
 } {
   const { address, sourceAddress: configuredSource, bfd } = spec;
   const family = ipFamily(address);
-  const isLocal = isLoopbackPeer(address) || input.addresses.some(({ ip }) => ip === address);
+  const isPeerOnThisHost = isLoopbackPeer(address) || input.addresses.some(({ ip }) => ip === address);
   // BIRD does not accept an address of its own host as a direct neighbour, so such a peer is made multihop.
-  const multihop = spec.multihop ?? (isLocal ? 2 : undefined);
-  const loopback =
+  const multihop = spec.multihop ?? (isPeerOnThisHost ? 2 : undefined);
+  const loopbackSource =
     configuredSource?.prefixLength === ipBits(family) && isLoopbackPeer(configuredSource.address)
       ? configuredSource.address
       : undefined;
-  const isOnLoopback = isLoopbackPeer(address) && (configuredSource === undefined || loopback !== undefined);
-  const sourceAddress = isOnLoopback ? undefined : configuredSource;
+  const isLoopbackSession =
+    isLoopbackPeer(address) && (configuredSource === undefined || loopbackSource !== undefined);
+  const sourceAddress = isLoopbackSession ? undefined : configuredSource;
   const running = input.running.get(protocol);
-  const ownAddress = findOwnAddress(
+  const ownAddress = chooseOwnAddress(
     { address, sourceAddress },
     input,
     running?.localAddress ?? running?.routerId,
   );
   // BIRD cannot run multihop BFD without a source address.
   const needsSource = sourceAddress !== undefined || (bfd !== undefined && multihop !== undefined);
-  const source = (isOnLoopback ? loopback : undefined) ?? (needsSource ? ownAddress?.ip : undefined);
+  const source =
+    (isLoopbackSession ? loopbackSource : undefined) ?? (needsSource ? ownAddress?.ip : undefined);
   const addressDescription =
     sourceAddress === undefined ? `for ${family}` : `in ${formatCidr(sourceAddress)}`;
   let problem: string | undefined;
-  if (ownAddress === undefined && (needsSource || isOnLoopback))
+  if (ownAddress === undefined && (needsSource || isLoopbackSession))
     problem = `This host has no address ${addressDescription}. Add one, or correct sourceAddress or nodeSelector.`;
-  else if (isLocal && !isOnLoopback && (source ?? address) === address)
+  else if (isPeerOnThisHost && !isLoopbackSession && (source ?? address) === address)
     problem = `${address} is an address of this host. Use a loopback address for the peer, or another sourceAddress.`;
   const runningRouterId = input.established.includes(protocol) ? running?.routerId : undefined;
   const isStillOwn = input.addresses.some(
@@ -226,14 +228,14 @@ function chooseAddresses(
         : chooseRouterId(ownAddress, input.addresses),
     source,
     // A loopback address is no valid next hop.
-    nextHop: isOnLoopback ? ownAddress?.ip : undefined,
+    nextHop: isLoopbackSession ? ownAddress?.ip : undefined,
     multihop,
     problem,
   };
 }
 
 /** Prefers an address in the router's subnet, then one on the interface of a default route, then the current one. */
-function findOwnAddress(
+function chooseOwnAddress(
   { address, sourceAddress }: Pick<BgpPeerSpec, 'address' | 'sourceAddress'>,
   { addresses, defaultDevices }: SessionsInput,
   current: IpAddress | undefined,

@@ -1,9 +1,9 @@
 /**
  * Keeps BIRD configured, and reads the state of its sessions. It runs beside the reconcile loop, which never waits for
- * it.
+ * it, so a slow BIRD or Secret delays no change of the kernel.
  *
- * A slow BIRD or Secret therefore delays no change of the kernel. BIRD's configuration holds the last good passwords,
- * and the settings of a session whose edit has to wait.
+ * BIRD's configuration also serves as storage: it holds the last good passwords, and the previous settings of a session
+ * whose edit has to wait.
  */
 import {
   maxAnnouncedPrefixes,
@@ -24,7 +24,7 @@ import {
 import { checkBfd, listBfdRouters } from './bfd.ts';
 import {
   findUnannounced,
-  listCarriedPools,
+  classifyPoolsBySession,
   warnOfMissingPeers,
   type BgpState,
   type BgpWarning,
@@ -37,7 +37,7 @@ import {
 } from './bird-configuration.ts';
 import type { BirdProcess } from './bird-process.ts';
 import { parsePrefixes, parseProtocols, type ProtocolReport } from './bird-replies.ts';
-import { EditTurns, type TurnPeers } from './edit-turns.ts';
+import { EditTurns, type PeerMessaging } from './edit-turns.ts';
 import {
   computeSessions,
   listRoutedPools,
@@ -66,7 +66,7 @@ export interface SpeakerOptions {
   /** `keepBfdPorts` opens the host's firewall for the BFD packets of these routers. */
   readonly host?: { keepBfdPorts(routers: readonly IpAddress[]): void } | undefined;
   /** The other directors. Without them, an edit applies at once. */
-  readonly peers?: TurnPeers | undefined;
+  readonly peers?: PeerMessaging | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly logger: Logger;
@@ -80,7 +80,7 @@ interface PasswordReading {
   readonly dueMs: number;
 }
 
-const checkMs = 1000;
+const checkIntervalMs = 1000;
 const needsMultihopMessage =
   'The router is in no subnet of this host. Set multihop in the BGPPeer, or correct its address.';
 const passwordRefreshMs = 60_000;
@@ -98,7 +98,7 @@ export class BgpSpeaker {
   /** The protocol names of the sessions that were established when BIRD last replied. */
   #established: readonly string[] | undefined;
   /** The established sessions whose BFD is not up yet, so that the router may still end them. */
-  #unsteady: readonly string[] = [];
+  #awaitingBfd: readonly string[] = [];
   #state: BgpState | undefined;
   /** By the reference to the Secret, as JSON. */
   #passwords = new Map<string, PasswordReading>();
@@ -110,7 +110,7 @@ export class BgpSpeaker {
   #input: SpeakerInput | undefined;
   #failingSinceMs: number | undefined;
   #currentCheck: Promise<void> | undefined;
-  #cancel: (() => void) | undefined;
+  #cancelNextCheck: (() => void) | undefined;
   #isClosed = false;
 
   constructor(options: SpeakerOptions) {
@@ -134,7 +134,7 @@ export class BgpSpeaker {
   update(input: SpeakerInput): void {
     this.#input = input;
     if (this.#currentCheck !== undefined || this.#isClosed) return;
-    this.#cancel?.();
+    this.#cancelNextCheck?.();
     const { logger, timers } = this.#options;
     this.#currentCheck = this.#check(input)
       .catch((error: unknown) => logger.error('BGP could not be checked', { error }))
@@ -143,14 +143,14 @@ export class BgpSpeaker {
         const next = this.#input ?? input;
         if (next !== input) this.update(next);
         else if (this.isInUse && !this.#isClosed)
-          this.#cancel = timers.after(checkMs, () => this.update(next));
+          this.#cancelNextCheck = timers.after(checkIntervalMs, () => this.update(next));
       });
   }
 
   /** Stops the checks. BIRD keeps running, with its sessions. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#cancel?.();
+    this.#cancelNextCheck?.();
     await this.#currentCheck;
   }
 
@@ -191,7 +191,7 @@ export class BgpSpeaker {
     const statuses = sessions.map((session) => this.#describe(session, reports.get(session.protocol)));
     const bfd = await checkBfd(sessions, statuses, this.#options);
     warnings.push(...bfd.warnings);
-    this.#unsteady = bfd.unsteady;
+    this.#awaitingBfd = bfd.unstableProtocols;
     const hasPeers = names.length > 0;
     const observedSessions = sessions.map((session) => ({
       ...session,
@@ -199,7 +199,7 @@ export class BgpSpeaker {
     }));
     const poolStates = {
       unannounced: findUnannounced(pools, hasPeers, observedSessions),
-      ...listCarriedPools(sessions, (session) => this.#isSteady(session)),
+      ...classifyPoolsBySession(sessions, (session) => this.#isSteady(session)),
     };
     const isInUse = hasPeers || warnings.length > 0;
     this.#publish(isInUse ? { sessions: statuses, problem, warnings, ...poolStates } : undefined);
@@ -207,7 +207,7 @@ export class BgpSpeaker {
 
   /** Whether the session is established, and not at risk from a BFD session that is still coming up. */
   #isSteady({ protocol }: BgpSession): boolean {
-    return this.#established?.includes(protocol) === true && !this.#unsteady.includes(protocol);
+    return this.#established?.includes(protocol) === true && !this.#awaitingBfd.includes(protocol);
   }
 
   /**
@@ -220,16 +220,16 @@ export class BgpSpeaker {
     warnings: BgpWarning[],
   ): readonly BgpSession[] {
     const { bird, clock } = this.#options;
-    const list = (matches: (session: BgpSession) => boolean) =>
+    const listProtocols = (matches: (session: BgpSession) => boolean) =>
       sessions.filter(matches).map(({ protocol }) => protocol);
     const isUp = ({ protocol }: BgpSession) => established.includes(protocol);
     const isEdited = (session: BgpSession) =>
       session.blocker !== undefined ||
       formatSettings(session, bird.version) !== running.get(session.protocol)?.settings;
     const waiting = this.#turns?.deferEdits({
-      up: list((session) => this.#isSteady(session)),
-      down: list((session) => !this.#isSteady(session)),
-      edited: list((session) => isUp(session) && session.kept === undefined && isEdited(session)),
+      up: listProtocols((session) => this.#isSteady(session)),
+      down: listProtocols((session) => !this.#isSteady(session)),
+      edited: listProtocols((session) => isUp(session) && session.kept === undefined && isEdited(session)),
     });
     return sessions.map((session) => {
       const sinceMs = waiting?.get(session.protocol);
@@ -295,7 +295,7 @@ export class BgpSpeaker {
       state: isEstablished ? 'Established' : report === undefined ? 'Idle' : 'Connecting',
       since: isStateUnchanged ? last.since : formatTime(this.#options.clock.wallMs()),
       ...(error !== undefined && { error: error.slice(0, 1024) }),
-      announced: isEstablished ? report.exported : 0,
+      announced: isEstablished ? report.exportedRouteCount : 0,
       prefixes: isEstablished ? (this.#prefixes.get(protocol)?.list ?? []) : [],
     };
   }

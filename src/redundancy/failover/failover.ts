@@ -44,14 +44,14 @@ export interface FailoverState extends ElectionState {
   /** Whether another director holds the same VIPs because the two miss each other's adverts (split brain). */
   readonly hasSplitBrain: boolean;
   /** The VIPs that another director should hold, and for which no host replies. */
-  readonly unheld: readonly VipBinding[];
+  readonly vipsWithoutHolder: readonly VipBinding[];
   /**
    * Set only with a `problem`: the shared VIPs (those that VRRP moves) that this host does not hold, including those
    * that never reached keepalived's configuration.
    */
   readonly vipsNotHeld?: readonly IpAddress[] | undefined;
   /** The VIPs that no director is allowed to hold. */
-  readonly unassigned: readonly IpAddress[];
+  readonly vipsWithoutEligibleDirector: readonly IpAddress[];
   /** The addresses of `failover.gatewayAddresses`. They move with the VIPs that have no preferred director. */
   readonly gatewayAddresses: readonly IpAddress[];
   /** Whether this director can hold the VIPs: keepalived runs, and the director is able to serve. */
@@ -66,7 +66,7 @@ export interface FailoverState extends ElectionState {
 }
 
 /** The health that a director reports about itself for the election. */
-export interface DirectorHealth extends ElectionFacts {
+export interface ElectionHealth extends ElectionFacts {
   /** If false, keepalived prefers a director that can serve. */
   readonly canServe: boolean;
   /**
@@ -200,7 +200,7 @@ export class Failover {
   }
 
   /** Whether `reconcile` has to be called. */
-  get isInUse(): boolean {
+  get needsReconcile(): boolean {
     return this.#needsElection || this.#router.handover.bindings.length > 0;
   }
 
@@ -241,7 +241,7 @@ export class Failover {
   }
 
   /** @param onChange called when the scripts of another director have changed its priority */
-  onPriorities(onChange: () => void): void {
+  onPeerPriorityChange(onChange: () => void): void {
     this.#options.peers?.listen('priorities', (bytes, _from, previous) => {
       if (previous?.equals(bytes) === true) return;
       this.#priorityChanges++;
@@ -250,7 +250,7 @@ export class Failover {
   }
 
   /** Counts the priority changes of other directors. `reconcile` is due after each. */
-  get priorityChanges(): number {
+  get peerPriorityChangeCount(): number {
     return this.#priorityChanges;
   }
 
@@ -264,11 +264,11 @@ export class Failover {
     // No single kind of message shows all live directors. In a cluster they send no `settings`, and releases up to
     // 0.3.0 send no `fitness`.
     const heardPeers = (['settings', 'fitness'] as const).flatMap((kind) => [
-      ...(this.#options.peers?.heard(kind).keys() ?? []),
+      ...(this.#options.peers?.lastMessagesOf(kind).keys() ?? []),
     ]);
     return {
       loopbackVips,
-      heldVips: loopbackVips.filter((vip) => isMaster && !this.isElsewhere(vip)),
+      heldVips: loopbackVips.filter((vip) => isMaster && !this.isHeldElsewhere(vip)),
       isMaster,
       livePeers: [...new Set(heardPeers)].toSorted(),
     };
@@ -280,18 +280,18 @@ export class Failover {
   }
 
   /** Whether another director currently holds this VIP, as far as is known. */
-  isElsewhere(vip: IpAddress): boolean {
-    return this.#election.isElsewhere(vip);
+  isHeldElsewhere(vip: IpAddress): boolean {
+    return this.#election.isHeldElsewhere(vip);
   }
 
   /** Whether another director holds this VIP and relays the connections that only this director knows. */
   isRelayedByMaster(vip: IpAddress): boolean {
-    return this.packetRules.isInUse && this.isElsewhere(vip);
+    return this.packetRules.isInUse && this.isHeldElsewhere(vip);
   }
 
   /** Whether the VIP has moved away, and the new master may still lack the SNAT state of its youngest connections. */
   isHandingOver(vip: IpAddress): boolean {
-    return this.peerSync.isHandingOver(vip) && this.isElsewhere(vip);
+    return this.peerSync.isHandingOver(vip) && this.isHeldElsewhere(vip);
   }
 
   /**
@@ -304,14 +304,13 @@ export class Failover {
 
   /**
    * Returns a test for whether a reply of the host's own stack, such as a TCP reset, may leave its NFQUEUE. Right after
-   * a takeover, replies are dropped, because the sync of their connections may still arrive. Resets do pass for
-   * connections that only a director that has died could serve.
+   * a takeover, replies are dropped, because the sync of their connections may still arrive. A reset passes even then
+   * if its connection is lost, because the only director that could serve it has died.
    */
   createReplyFilter(): (reset: Tuple | undefined) => boolean {
     const [isAwaitingSync, { packetRules }] = [this.#awaitsConnections, this];
     return (reset) => {
-      // `hasPorts` says whether any port is relayed.
-      if (reset === undefined || !packetRules.hasPorts) return !isAwaitingSync;
+      if (reset === undefined || !packetRules.hasRelayedPorts) return !isAwaitingSync;
       if (isAwaitingSync && !packetRules.hasLostConnections(reset.source, reset.sourcePort)) return false;
       this.#relayEntries.forget(reset);
       return true;
@@ -321,7 +320,7 @@ export class Failover {
   /** Whether VIPs have moved here so recently that the old master's connection sync may not have arrived yet. */
   get #awaitsConnections(): boolean {
     const readHeld = () => {
-      const held = attempt(() => this.#router.observeHeld());
+      const held = attempt(() => this.#router.observeHeldAddresses());
       return held instanceof LvsError ? [] : held.map(({ vip }) => vip);
     };
     return (
@@ -335,7 +334,7 @@ export class Failover {
    * are listed again.
    */
   noteDeletedServers(): void {
-    if (this.isMaster && this.#relayEntries.areInUse) this.peerSync.relistInherited();
+    if (this.isMaster && this.#relayEntries.hasRelayedConnections) this.peerSync.relistInherited();
   }
 
   /** The last errors of the kernel that stop neither the election nor the sync. */
@@ -353,18 +352,20 @@ export class Failover {
    * keepalived prefers another director after 15 seconds, and routed VIPs expire on this one after a minute.
    * @returns undefined while no VIP is shared
    */
-  reconcile(health: DirectorHealth): FailoverState | undefined {
+  reconcile(health: ElectionHealth): FailoverState | undefined {
     const election = this.#election;
     // The election comes first, because routed VIPs, connections and probes all follow its result.
     const { state, problem } = this.#runElection(health);
     const nowMs = this.#options.clock.monotonicMs();
-    this.#adverts.keep(this.packetRules.rules, nowMs);
+    this.#adverts.renewEntries(this.packetRules.rules, nowMs);
     this.#announceRouted(health, problem === undefined, nowMs);
     const syncProblem = this.#shareConnections(health, nowMs);
     const syncLagProblem = this.#compareConnections(health, nowMs);
     this.#relayProblem = attempt(() => this.#relayRouted(health));
     this.#followTakeover(state, nowMs);
-    this.probes.holders.watch(problem === undefined && state.isDecided ? election.listHeldElsewhere() : []);
+    this.probes.holderMonitor.watch(
+      problem === undefined && state.isDecided ? election.listHeldElsewhere() : [],
+    );
     if (!this.sharesAddresses && problem === undefined) return this.#describeOnlyDirector();
     this.#lifetimes.renew(election.groups, nowMs);
     this.#lifetimes.restore(this.vips.lastObserved, nowMs);
@@ -374,9 +375,9 @@ export class Failover {
       isMaster: this.isMaster,
       isAlone: election.observeIsAlone(nowMs),
       hasSplitBrain: this.#hasSplitBrain,
-      unheld: this.probes.holders.unheld,
+      vipsWithoutHolder: this.probes.holderMonitor.unheld,
       vipsNotHeld: problem && election.listVipsNotHeld(),
-      unassigned: this.#router.policy.listUnassigned(this.vips.all),
+      vipsWithoutEligibleDirector: this.#router.policy.listUnassigned(this.vips.all),
       gatewayAddresses: this.#options.configuration.gatewayAddresses,
       groups: election.groups,
       rankReason:
@@ -392,7 +393,7 @@ export class Failover {
   /** Notices a takeover without waiting for `reconcile`. Call it ten times a second. @throws LvsError */
   watchForTakeover(): void {
     const { hostNetwork, clock } = this.#options;
-    if (!this.packetRules.hasPorts) return;
+    if (!this.packetRules.hasRelayedPorts) return;
     const held = this.#election.groups.filter(
       ({ isMaster, virtualRouterId }) =>
         isMaster || isMasterOf(virtualRouterId, hostNetwork.observeAddresses()),
@@ -418,7 +419,7 @@ export class Failover {
     return this.vips.size > 0 || this.#router.electsRoutedMaster;
   }
 
-  #runElection(health: DirectorHealth): {
+  #runElection(health: ElectionHealth): {
     readonly state: ElectionState;
     readonly problem: LvsError | undefined;
   } {
@@ -430,13 +431,13 @@ export class Failover {
     // The election is observed first, because the priorities depend on which instances this director holds.
     const state = this.#election.observe(health, hasHeartbeat);
     const weightFailure = this.sharesAddresses
-      ? attempt(() => this.#election.writeWeights(health))
+      ? attempt(() => this.#election.writePriorityWeights(health))
       : undefined;
     return { state, problem: failure ?? weightFailure ?? this.#findProblem() };
   }
 
   /** Without a working election, no other director is known to serve the routed VIPs. */
-  #announceRouted({ routedVips = [] }: DirectorHealth, hasElection: boolean, nowMs: number): void {
+  #announceRouted({ routedVips = [] }: ElectionHealth, hasElection: boolean, nowMs: number): void {
     const master = hasElection ? this.#routed.findMaster(this.vips.lastObserved) : undefined;
     this.#routed.reconcile(routedVips, master, nowMs);
   }
@@ -445,7 +446,7 @@ export class Failover {
    * Updates the relay and the connection sync. Both need the current masters, and a failure of one must not stop the
    * other.
    */
-  #shareConnections({ startingVips = [] }: DirectorHealth, nowMs: number): LvsError | undefined {
+  #shareConnections({ startingVips = [] }: ElectionHealth, nowMs: number): LvsError | undefined {
     this.packetRules.pendingVips = startingVips.filter(
       (vip) => !this.vips.has(vip) && this.#router.policy.isShared(vip),
     );
@@ -466,7 +467,7 @@ export class Failover {
    */
   #forgetFormerMasters(): undefined {
     const { hostNetwork } = this.#options;
-    const held = this.#router.observeHeld().filter(({ vip }) => ipFamily(vip) === 'IPv4');
+    const held = this.#router.observeHeldAddresses().filter(({ vip }) => ipFamily(vip) === 'IPv4');
     const stale = [...hostNetwork.listProbeReplies(held).keys()];
     if (stale.length > 0) hostNetwork.deleteNeighbours(stale);
   }
@@ -480,17 +481,17 @@ export class Failover {
 
   /** @returns an error if keepalived could not be configured, or was killed because it hung */
   #reconcileKeepalived(
-    { canServe, hasHealthyServers }: DirectorHealth,
+    { canServe, hasHealthyServers }: ElectionHealth,
     hasHeartbeat: boolean,
   ): LvsError | undefined {
     const { keepalived } = this.#router;
-    if (this.isInUse)
+    if (this.needsReconcile)
       keepalived.writeHeartbeat({
         canServe: hasHeartbeat,
         mayPreempt: canServe && this.#election.mayPreempt,
         hasHealthyServers,
       });
-    const problem = this.isInUse ? keepalived.killIfHung() : undefined;
+    const problem = this.needsReconcile ? keepalived.killIfHung() : undefined;
     const failure = this.vips.configure();
     this.#isConfigurationStale = failure !== undefined;
     return failure ?? problem;
@@ -501,14 +502,14 @@ export class Failover {
     if (!this.synchronizesConnections) {
       this.peerSync.close();
       this.#sync.end();
-      this.#syncFilter.keep(undefined);
+      this.#syncFilter.ensureFilter(undefined);
     } else if (vrrpInterface !== undefined) {
       // The sync daemons start only while the interface is up and has the director's own address. Otherwise, they would
       // stay bound to no address, or to a VIP.
       const linkIndex = this.#findLinkIndex(vrrpInterface);
       if (linkIndex !== undefined && this.#sync.ensure(vrrpInterface, linkIndex)) this.peerSync.restart();
       const problem = this.peerSync.reconcile(vrrpInterface, this.#election.groups, this.packetRules.rules);
-      this.peerSync.keepFilter(this.#syncFilter, this.peers);
+      this.peerSync.ensureSyncFilter(this.#syncFilter, this.peers);
       return problem;
     }
     return undefined;
@@ -521,11 +522,11 @@ export class Failover {
     return hostNetwork.observeLinks().find(({ name, isUp }) => name === device && isUp)?.index;
   }
 
-  #compareConnections({ countConnections }: DirectorHealth, nowMs: number): LvsError | undefined {
+  #compareConnections({ countConnections }: ElectionHealth, nowMs: number): LvsError | undefined {
     if (countConnections === undefined || !this.synchronizesConnections) return undefined;
     const count: CountConnections = (lists) => {
-      // VIPs with relayed ports are not counted, because the master does not send a new backup the idle connections
-      // that it could only relay. VIPs that are themselves the source address of SNAT (`sourceVips`) do count, because
+      // VIPs with relayed ports are not counted. The master could only relay their idle connections, and so does not
+      // send them to a new backup. VIPs that are themselves the source address of SNAT (`sourceVips`) do count, because
       // their SNAT state is synchronized.
       const { rules } = this.packetRules;
       const relayed = new Set(rules && relayedPorts(rules).map(({ vip }) => vip));
@@ -539,7 +540,7 @@ export class Failover {
     const ring = this.#describeRing();
     if (this.vips.all.length === 0) this.packetRules.end();
     else if (ring !== undefined) this.packetRules.reconcile(ring, hasRoleChanged, nowMs);
-    if (this.isMaster && this.packetRules.hasPorts) void this.#relayEntries.sweep(nowMs);
+    if (this.isMaster && this.packetRules.hasRelayedPorts) void this.#relayEntries.sweep(nowMs);
     return this.packetRules.problem ?? this.#relayEntries.problem;
   }
 
@@ -552,7 +553,7 @@ export class Failover {
     return ownIp && { neighbours: this.#router.neighbours, ownIp, devices };
   }
 
-  #relayRouted({ relay }: DirectorHealth): LvsError | undefined {
+  #relayRouted({ relay }: ElectionHealth): LvsError | undefined {
     if (relay === undefined) return undefined;
     const { peers, policy } = this.#router;
     // A single director has no election and so no VRRP interface yet. It still records its connections, so that a
@@ -575,8 +576,8 @@ export class Failover {
     const { hostNetwork, peers } = this.#options;
     const listVips = (isHeld: boolean) =>
       this.#election.groups.flatMap(({ isMaster, vips }) => (isMaster === isHeld ? vips : []));
-    const countSyncingPeers = () => peers?.heard('connectionSync').size ?? 0;
-    this.#takeover.follow(
+    const countSyncingPeers = () => peers?.lastMessagesOf('connectionSync').size ?? 0;
+    this.#takeover.observeVips(
       { held: listVips(true), elsewhere: isDecided || countSyncingPeers() > 0 ? listVips(false) : [] },
       () => hostNetwork.listProbeReplies(this.#router.neighbours).size > countSyncingPeers(),
       nowMs,
@@ -608,8 +609,8 @@ const onlyDirectorState: Omit<FailoverState, 'groups'> = {
   hasLeft: false,
   heldWithoutAdverts: [],
   hasSplitBrain: false,
-  unheld: [],
-  unassigned: [],
+  vipsWithoutHolder: [],
+  vipsWithoutEligibleDirector: [],
   gatewayAddresses: [],
   canServe: true,
   network: undefined,

@@ -7,10 +7,10 @@
  */
 export { formatVips, isInPool } from './keepalived/address-groups.ts';
 export { endFailover, type Successor } from './end-failover.ts';
-export { Failover, type DirectorHealth, type FailoverOptions, type FailoverState } from './failover.ts';
+export { Failover, type ElectionHealth, type FailoverOptions, type FailoverState } from './failover.ts';
 export { findVrrpInterface, assertSameNetwork } from './keepalived/keepalived-configuration.ts';
 export { findKeepalived, keepalivedVersion } from './keepalived/keepalived-process.ts';
-export { warnOfSettings, type SettingFacts } from './keepalived/setting-warnings.ts';
+export { listSettingWarnings, type SettingFacts } from './keepalived/setting-warnings.ts';
 export type { UnfitReason } from './keepalived/priority.ts';
 export type { VipBinder } from './addresses/shared-vips.ts';
 export type { SharedVipChange } from './keepalived/sharing.ts';

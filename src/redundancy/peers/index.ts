@@ -7,11 +7,11 @@
  */
 export { beatMs, silentBeats } from './last-messages.ts';
 export { parseKeys, readKeyFile, type KeyReading } from './key-file.ts';
-export { sendToOwnDaemon } from './own-daemon.ts';
+export { sendToOwnSyncDaemon } from './own-daemon.ts';
 export { Peers } from './peers.ts';
 export { ReportExchange } from './report-exchange.ts';
 export { peersFolder } from './proven-peers.ts';
 export { decodeMessage, encodeMessage, isSameSession } from './sync-messages.ts';
 export { SyncSocket } from './sync-socket.ts';
-export type { Members } from './trust.ts';
+export type { DirectorAddresses } from './trust.ts';
 export { messageTags } from './message-kinds.ts';

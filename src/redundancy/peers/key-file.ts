@@ -12,7 +12,7 @@ export interface KeyReading {
    * Identifies the Secret. A new Secret follows a rollback or a reinstall, after which other directors must prove again
    * that they have the key.
    */
-  readonly origin?: string | undefined;
+  readonly secretId?: string | undefined;
   /** What the administrator has to repair. It never quotes a key. */
   readonly problem?: string | undefined;
 }

@@ -4,7 +4,8 @@
  *
  * `envelope` wraps and authenticates another message, and a `challenge` with its `response` proves that a sender's
  * session is no replay. `manifests` and `settings` carry digests, by which directors notice that theirs differ.
- * `rollCall` belongs to the search for dead directors right after a takeover.
+ * `rollCall` belongs to the search for dead directors right after a takeover. `state` is what `status` shows about
+ * another director. With `relay`, a director says how it accepts relayed packets.
  */
 export const messageTags = {
   envelope: 'LA',

@@ -15,7 +15,7 @@ const IP_MULTICAST_TTL = 33;
  * @param source another director's address, because firewalls admit only those to the daemon
  * @throws LvsError
  */
-export function sendToOwnDaemon(message: Uint8Array, ownIp: IpAddress, source: IpAddress): void {
+export function sendToOwnSyncDaemon(message: Uint8Array, ownIp: IpAddress, source: IpAddress): void {
   const libc = loadLibc();
   const fd = libc.socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
   const set = (option: number, value: Uint8Array): boolean =>

@@ -40,7 +40,7 @@ export class Peer {
   }
 
   /** Whether it has been heard without a shared key for longer than a handshake or a new key takes. */
-  get staysUnauthenticated(): boolean {
+  get isLongUnauthenticated(): boolean {
     return this.#beats - this.#unauthenticatedSince > silentBeats;
   }
 
@@ -76,7 +76,7 @@ export class Peer {
   }
 
   /** Whether an authenticated message of its current session is no replay. The message then counts as seen. */
-  admit({ counter }: Envelope): boolean {
+  acceptUnlessReplayed({ counter }: Envelope): boolean {
     return this.#replayWindow?.admit(counter) === true;
   }
 
@@ -99,7 +99,7 @@ export class Peer {
     // This nonce and older ones are dropped. Otherwise, a replayed response from an earlier session could bring that
     // session back.
     this.#nonces = this.#nonces.slice(index + 1);
-    if (this.hasSession(envelope.session)) this.#replayWindow?.renew(envelope.counter);
+    if (this.hasSession(envelope.session)) this.#replayWindow?.recordResponse(envelope.counter);
     else this.#replayWindow = new ReplayWindow(envelope.session, envelope.counter);
     return true;
   }

@@ -5,11 +5,11 @@ import type { KeyReading } from './key-file.ts';
 import { readMessageKind, type MessageKind } from './message-kinds.ts';
 import { ProvenPeers } from './proven-peers.ts';
 import { SyncSocket } from './sync-socket.ts';
-import { PeerTrust, type Members } from './trust.ts';
+import { PeerTrust, type DirectorAddresses } from './trust.ts';
 import { findOwnAddress, UnicastSocket } from './unicast-socket.ts';
 
 export interface PeersOptions {
-  /** All directors, this one included. Undefined in a cluster, where `followCluster` names them. */
+  /** All directors, this one included. Undefined in a cluster, where `setClusterDirectors` names them. */
   readonly directors: readonly IpAddress[] | undefined;
   /** Called every `beatMs`, so that a new key needs no restart. */
   readonly readKeys: () => KeyReading;
@@ -42,7 +42,7 @@ export class Peers {
   readonly #listeners = new Map<string, Listener>();
   readonly #lastMessages = new LastMessages();
   readonly #trust: PeerTrust;
-  #syncGroupMembers: Members | undefined;
+  #syncGroupMembers: DirectorAddresses | undefined;
   #clusterDirectors: readonly IpAddress[] = [];
   #others: readonly IpAddress[] = [];
   #unicast: UnicastSocket | undefined;
@@ -50,12 +50,12 @@ export class Peers {
   #failedBeats = 0;
   #problems: readonly PeerProblem[] = [];
   #onChange = (): void => {};
-  #cancel = (): void => {};
+  #cancelBeatTimer = (): void => {};
 
   constructor(options: PeersOptions) {
     this.#options = options;
-    // The keys are read at once, so that the first beat notices a new Secret. The stored list of directors that have
-    // proven the key is valid only for the old one.
+    // The keys are read at once, so that the first beat notices if their Secret was replaced. The stored list of
+    // directors that have proven that they have the key is valid only for the old Secret.
     this.#keys = options.readKeys();
     this.#trust = new PeerTrust(new ProvenPeers(options.stateDirectory), options.logger, (bytes, to) =>
       this.#unicast?.send(bytes, to),
@@ -75,7 +75,7 @@ export class Peers {
   }
 
   /** Sets all directors of a cluster, this one included. It takes effect in the next beat. */
-  followCluster(directors: readonly IpAddress[]): void {
+  setClusterDirectors(directors: readonly IpAddress[]): void {
     this.#clusterDirectors = directors.length > 1 ? directors : [];
   }
 
@@ -91,7 +91,7 @@ export class Peers {
   }
 
   /** Returns the last message of a kind from each director that is not silent. */
-  heard(kind: MessageKind): ReadonlyMap<IpAddress, Buffer> {
+  lastMessagesOf(kind: MessageKind): ReadonlyMap<IpAddress, Buffer> {
     return this.#lastMessages.list(kind);
   }
 
@@ -104,7 +104,13 @@ export class Peers {
    * Opens the multicast socket for the `connectionSync` messages of the directors in this subnet. The caller closes it.
    * @param ownIp an IPv4 address, which selects the interface
    */
-  joinGroup({ ownIp, members }: { readonly ownIp: IpAddress; readonly members: Members }): SyncSocket {
+  joinGroup({
+    ownIp,
+    members,
+  }: {
+    readonly ownIp: IpAddress;
+    readonly members: DirectorAddresses;
+  }): SyncSocket {
     this.#syncGroupMembers = members;
     this.#connect();
     this.#trust.challenge();
@@ -125,12 +131,12 @@ export class Peers {
   }
 
   close(): void {
-    this.#cancel();
+    this.#cancelBeatTimer();
     this.#unicast?.close();
   }
 
   #beat(): void {
-    this.#cancel = this.#options.timers.after(beatMs, () => this.#beat());
+    this.#cancelBeatTimer = this.#options.timers.after(beatMs, () => this.#beat());
     this.#lastMessages.beat();
     this.#readKeys();
     const socketProblem = this.#findSocketProblem();
@@ -152,7 +158,7 @@ export class Peers {
 
   #readKeys(): void {
     const reading = this.#options.readKeys();
-    if (reading.origin !== this.#keys.origin) this.#trust.setKeys([]);
+    if (reading.secretId !== this.#keys.secretId) this.#trust.setKeys([]);
     if (reading.keys !== undefined) this.#trust.setKeys(reading.keys);
     this.#keys = reading;
   }
@@ -176,14 +182,14 @@ export class Peers {
     const ip = ownAddress?.ip ?? group?.ownIp;
     if (ip === undefined) return;
     // These directors are not in the multicast group of connection sync.
-    const outsiders = this.#clusterDirectors.filter((other) => group?.others.includes(other) !== true);
-    this.#others = [...new Set([...candidates, ...outsiders, ...(group?.others ?? [])])].filter(
+    const outsideSyncGroup = this.#clusterDirectors.filter((other) => group?.others.includes(other) !== true);
+    this.#others = [...new Set([...candidates, ...outsideSyncGroup, ...(group?.others ?? [])])].filter(
       (other) => other !== ip,
     );
     this.#trust.setMembers({
       ownIp: ip,
       others: this.#others,
-      outsiders,
+      outsideSyncGroup,
       syncSources: group?.syncSources ?? [],
     });
     if (ownAddress !== undefined)

@@ -11,7 +11,7 @@ export const peersFolder = 'peers';
 
 /**
  * The directors that have ever proven that they have the shared key. Unauthenticated messages from their addresses are
- * ignored. The list survives a restart, or a forger would only have to wait for one.
+ * ignored. The list survives a restart, because a forger would otherwise only have to wait for one.
  */
 export class ProvenPeers {
   readonly #folder: string;

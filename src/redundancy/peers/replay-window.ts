@@ -1,5 +1,5 @@
 /** Datagrams may overtake each other by this many, because they arrive on two sockets. */
-const slots = 1024;
+const windowSize = 1024;
 
 /**
  * Protects against replays: it admits each message counter of a director's session at most once. A session is one run
@@ -8,8 +8,8 @@ const slots = 1024;
 export class ReplayWindow {
   readonly session: string;
   /** The highest admitted counter for each value of `counter % slots`. */
-  readonly #highest = new Float64Array(slots);
-  #floor: number;
+  readonly #highest = new Float64Array(windowSize);
+  #maxRejectedCounter: number;
   #lastResponseCounter: number;
 
   /**
@@ -17,12 +17,12 @@ export class ReplayWindow {
    */
   constructor(session: string, counter: number) {
     this.session = session;
-    this.#floor = this.#lastResponseCounter = counter;
+    this.#maxRejectedCounter = this.#lastResponseCounter = counter;
   }
 
   admit(counter: number): boolean {
-    const slot = counter % slots;
-    if (counter <= Math.max(this.#floor, this.#highest[slot] ?? 0)) return false;
+    const slot = counter % windowSize;
+    if (counter <= Math.max(this.#maxRejectedCounter, this.#highest[slot] ?? 0)) return false;
     this.#highest[slot] = counter;
     return true;
   }
@@ -31,8 +31,8 @@ export class ReplayWindow {
    * Notes a further challenge response. From now on, messages older than the previous response are not admitted,
    * because somebody has held them back.
    */
-  renew(counter: number): void {
-    this.#floor = this.#lastResponseCounter;
+  recordResponse(counter: number): void {
+    this.#maxRejectedCounter = this.#lastResponseCounter;
     this.#lastResponseCounter = Math.max(this.#lastResponseCounter, counter);
   }
 }

@@ -16,13 +16,13 @@ const maxReportBytes = 512 * 1024;
  * deflated JSON.
  */
 export class ReportExchange<Name extends string> {
-  readonly #peers: Pick<Peers, 'heard' | 'send'>;
+  readonly #peers: Pick<Peers, 'lastMessagesOf' | 'send'>;
   readonly #kind: MessageKind;
   readonly #clock: Clock;
   readonly #decoded = new WeakMap<Buffer, Report<Name> | undefined>();
   #sent: { readonly text: string; readonly bytes: Buffer; readonly atMs: number } | undefined;
 
-  constructor(peers: Pick<Peers, 'heard' | 'send'>, kind: MessageKind, clock: Clock) {
+  constructor(peers: Pick<Peers, 'lastMessagesOf' | 'send'>, kind: MessageKind, clock: Clock) {
     this.#peers = peers;
     this.#kind = kind;
     this.#clock = clock;
@@ -43,7 +43,7 @@ export class ReportExchange<Name extends string> {
   /** The report of each director that is not silent. Releases up to 0.3.0 send none. */
   read(): ReadonlyMap<IpAddress, Report<Name>> {
     const reports = new Map<IpAddress, Report<Name>>();
-    for (const [from, bytes] of this.#peers.heard(this.#kind)) {
+    for (const [from, bytes] of this.#peers.lastMessagesOf(this.#kind)) {
       if (!this.#decoded.has(bytes)) this.#decoded.set(bytes, decode(bytes));
       const report = this.#decoded.get(bytes);
       if (report !== undefined) reports.set(from, report);

@@ -2,7 +2,10 @@ import { createSocket, type Socket } from 'node:dgram';
 import { LvsError, type IpAddress } from '#base';
 import { syncGroup } from '#host-network';
 
-/** A burst fits the default receive buffer of the other directors many times. */
+/**
+ * The number of datagrams in one burst. It is small, so that the default receive buffer of the other directors holds
+ * many bursts.
+ */
 const burstDatagrams = 8;
 const burstPauseMs = 5;
 /** More datagrams than this are dropped, so that memory stays bounded. They describe over a million connections. */
@@ -21,8 +24,8 @@ export class SyncSocket {
 
   /**
    * @param ownIp an IPv4 address, which selects the interface
-   * @param wrap turns a message to `port` into datagrams, such as an authenticated one. It is called just before
-   * sending, because receivers reject an authenticated message that was held back
+   * @param wrap turns a message for `port` into datagrams, for example by authenticating it. It is called just before
+   * sending, because receivers reject an authenticated message that arrives late.
    */
   constructor(
     ownIp: IpAddress,

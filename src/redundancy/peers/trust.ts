@@ -15,14 +15,14 @@ import { Peer } from './peer.ts';
 import type { ProvenPeers } from './proven-peers.ts';
 import { isEmptyMessage } from './sync-messages.ts';
 
-export interface Members {
+export interface DirectorAddresses {
   readonly ownIp: IpAddress;
   readonly others: readonly IpAddress[];
   /**
    * The other directors that are not in the multicast group of connection sync, such as those in other subnets.
    * @default none
    */
-  readonly outsiders?: readonly IpAddress[];
+  readonly outsideSyncGroup?: readonly IpAddress[];
   /** The IPv4 addresses from which this director may send to the sync group. */
   readonly syncSources: readonly IpAddress[];
 }
@@ -43,7 +43,7 @@ export class PeerTrust {
   readonly #session = randomBytes(sessionBytes).toString('hex');
   #counter = 0;
   #keys: readonly string[] = [];
-  #members: Members | undefined;
+  #members: DirectorAddresses | undefined;
   #peers: readonly Peer[] = [];
   #peersInGroup: readonly Peer[] = [];
   /** Whether an unknown director or session has already caused extra challenges since the last `beat`. */
@@ -70,11 +70,11 @@ export class PeerTrust {
     if (keys.length === 0) this.#provenPeers.keepOnly([]);
   }
 
-  setMembers(members: Members): void {
+  setMembers(members: DirectorAddresses): void {
     const knownPeers = this.#peers;
     this.#members = members;
     this.#peers = members.others.map((ip) => knownPeers.find((peer) => peer.ip === ip) ?? new Peer(ip));
-    this.#peersInGroup = this.#peers.filter(({ ip }) => members.outsiders?.includes(ip) !== true);
+    this.#peersInGroup = this.#peers.filter(({ ip }) => members.outsideSyncGroup?.includes(ip) !== true);
     this.#provenPeers.keepOnly(members.others);
   }
 
@@ -109,26 +109,26 @@ export class PeerTrust {
   }
 
   /** @returns undefined for a challenge or its response, and for what does not come from a director */
-  receive(bytes: Buffer, sender: IpAddress, isOnGroup: boolean): TrustedMessage | undefined {
-    const peer = (isOnGroup ? this.#peersInGroup : this.#peers).find(
-      ({ ip, response }) => ip === sender || (isOnGroup && response?.syncSources.includes(sender) === true),
+  receive(bytes: Buffer, sender: IpAddress, isMulticast: boolean): TrustedMessage | undefined {
+    const peer = (isMulticast ? this.#peersInGroup : this.#peers).find(
+      ({ ip, response }) => ip === sender || (isMulticast && response?.syncSources.includes(sender) === true),
     );
     if (isEnvelope(bytes)) return peer && this.#receiveEnvelope(bytes, peer);
-    if (peer !== undefined) return this.#receivePlain(bytes, peer, isOnGroup);
+    if (peer !== undefined) return this.#receivePlain(bytes, peer, isMulticast);
     // A director with an IPv6 address sends to the group from an IPv4 address, which is known only from its response to
     // a challenge. Until each has responded, any sender may be a director.
     const mayBeDirector = ({ ip, response }: Peer): boolean =>
       response === undefined && !this.#provenPeers.has(ip);
     const isIpv6 = this.#members !== undefined && ipFamily(this.#members.ownIp) === 'IPv6';
-    return isOnGroup && isIpv6 && this.#peersInGroup.some(mayBeDirector)
+    return isMulticast && isIpv6 && this.#peersInGroup.some(mayBeDirector)
       ? { message: bytes, from: sender }
       : undefined;
   }
 
   /**
-   * Returns the addresses from which directors send to the sync group, or undefined if one is unknown. That is so for a
-   * release before 0.3.0 (`isLegacy`), which does not respond to challenges. The kernel sends from the first address of
-   * the interface, which need not be the director's.
+   * Returns the addresses from which directors send to the sync group, or undefined if one is unknown. The kernel sends
+   * from the first address of the interface, which need not be the director's, so each director names its sources in
+   * its response to a challenge. A release before 0.3.0 (`isLegacy`) does not respond, so its sources are unknown.
    */
   listSyncSources(ips: readonly IpAddress[]): readonly IpAddress[] | undefined {
     const lists = ips.map((ip) => {
@@ -144,8 +144,8 @@ export class PeerTrust {
    * Describes each director that is heard but shares no key with this one, although at least one of the two has a key.
    */
   describeKeyProblems(): readonly string[] {
-    return this.#peers.flatMap(({ ip, response, isLegacy, staysUnauthenticated }) => {
-      if (!staysUnauthenticated) return [];
+    return this.#peers.flatMap(({ ip, response, isLegacy, isLongUnauthenticated }) => {
+      if (!isLongUnauthenticated) return [];
       const hasKey = !isLegacy && response?.hasKey === true;
       const isProven = this.#provenPeers.has(ip);
       if (this.#keys.length === 0 && !hasKey && !isProven) return [];
@@ -168,7 +168,7 @@ export class PeerTrust {
       this.#provenPeers.add(peer.ip);
       this.#logger.info('a director has proven the key', { director: peer.ip });
     } else if (peer.hasSession(envelope.session)) {
-      if (peer.admit(envelope)) return { message: envelope.message, from: peer.ip };
+      if (peer.acceptUnlessReplayed(envelope)) return { message: envelope.message, from: peer.ip };
     } else {
       // The session is unknown, so the director may have restarted.
       this.#challengeAgain();
@@ -182,8 +182,8 @@ export class PeerTrust {
     this.challenge();
   }
 
-  #receivePlain(bytes: Buffer, peer: Peer, isOnGroup: boolean): TrustedMessage | undefined {
-    peer.notePlain(isOnGroup);
+  #receivePlain(bytes: Buffer, peer: Peer, isMulticast: boolean): TrustedMessage | undefined {
+    peer.notePlain(isMulticast);
     const nonce = decodeChallenge(bytes);
     const response = decodeResponse(bytes);
     const isProven = this.#provenPeers.has(peer.ip);

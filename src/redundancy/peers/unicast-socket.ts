@@ -107,8 +107,9 @@ export class UnicastSocket {
   }
 
   /**
-   * Makes the kernel drop datagrams with the source address of one of these directors unless their TTL is 255. It
-   * applies only to directors on this host's link, whose datagrams pass no router.
+   * Makes the kernel drop datagrams with the source address of one of these directors unless their TTL is 255.
+   * Directors send with that TTL and each router lowers it, so a sender beyond the link cannot forge their datagrams.
+   * It applies only to directors on this host's link, whose datagrams pass no router.
    */
   requireFullTtl(directors: readonly IpAddress[]): void {
     const { ip: ownIp, subnet } = this.ownAddress;

@@ -8,14 +8,19 @@ import {
   type AddressOnDevice,
 } from '../keepalived/keepalived-configuration.ts';
 import type { RepairGate } from '../repair-gate.ts';
-import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
+import {
+  isMasterOf,
+  listInstanceAddresses,
+  toBinding,
+  type InstanceAddresses,
+} from '../vrrp/vrrp-instances.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
 /**
  * The kernel removes the master's VIPs unless the director renews them within this time. keepalived then adds them
  * again within 0.2 s, unless it hangs as well.
  */
-export const lifetimeSeconds = 60;
+export const vipLifetimeSeconds = 60;
 const renewMs = 15_000;
 /**
  * keepalived adds addresses without a lifetime, and the director first sets one after this delay. Setting it adds a
@@ -46,14 +51,14 @@ export class AddressLifetimes {
   readonly #hostNetwork: AddressNetwork;
   readonly #repairGate: RepairGate;
   /** For each address of this master, the time from which it counts as lost if it is absent. */
-  #dueMs: ReadonlyMap<string, number> = new Map();
+  #lostAfterMs: ReadonlyMap<string, number> = new Map();
   /** The host's addresses when none of ours was missing. */
   #lastCompleteAddresses: readonly ObservedAddress[] | undefined;
   /** The VRIDs of which this director was the master at the last `restore`. */
   #masterIdsAtRestore: readonly number[] = [];
   #masterIdsAtRenewal: readonly number[] | undefined;
   #renewAtMs = 0;
-  /** Why the addresses of an instance that has moved away are still here. */
+  /** The error from removing the addresses of an instance whose master is now another director. */
   failure: LvsError | undefined;
 
   constructor(router: VrrpRouter, hostNetwork: AddressNetwork, repairGate: RepairGate) {
@@ -72,7 +77,7 @@ export class AddressLifetimes {
     if (masterIds.length === 0 || nowMs < this.#renewAtMs) return;
     const heldInstances = this.#listHeldInstances(this.#hostNetwork.observeAddresses());
     this.#addOrRenew(
-      [...this.#router.observeHeld(), ...heldInstances.map(watchdogOf).map(toBinding)],
+      [...this.#router.observeHeldAddresses(), ...heldInstances.map(watchdogOf).map(toBinding)],
       heldInstances,
     );
     this.#renewAtMs = nowMs + renewMs;
@@ -93,14 +98,14 @@ export class AddressLifetimes {
       missing.length === 0 && this.failure === undefined ? hostAddresses : undefined;
     const lost = this.#selectRestorable(missing, current, nowMs);
     if (lost.length === 0) return;
-    const isRestored = this.#repairGate.run(repairSubjects.sharedVips, () => {
+    const hasRepairRun = this.#repairGate.run(repairSubjects.sharedVips, () => {
       this.#addOrRenew(lost.map(toBinding), heldInstances);
-      const held = new Set(this.#router.observeHeld().map(({ vip }) => vip));
+      const held = new Set(this.#router.observeHeldAddresses().map(({ vip }) => vip));
       const restored = lost.filter(({ ip }) => held.has(ip));
       this.#hostNetwork.announceVips(restored.map(toBinding));
       return restored.map(nameOf);
     });
-    if (isRestored) return;
+    if (hasRepairRun) return;
     const lostAddresses = new Set(lost);
     this.#remove(
       heldInstances
@@ -114,13 +119,13 @@ export class AddressLifetimes {
    * had when it was added, and so misses those on an interface that was created again since.
    */
   #removeLeftOvers(hostAddresses: readonly ObservedAddress[]): void {
-    const { configured } = this.#router;
+    const { configuredInstances } = this.#router;
     const previousIds = this.#masterIdsAtRestore;
-    this.#masterIdsAtRestore = configured
+    this.#masterIdsAtRestore = configuredInstances
       .map(({ virtualRouterId }) => virtualRouterId)
       .filter((id) => isMasterOf(id, hostAddresses));
     const lostIds = previousIds.filter((id) => !this.#masterIdsAtRestore.includes(id));
-    this.failure = this.#remove(lostIds.flatMap((id) => listAddresses(configured, id)));
+    this.failure = this.#remove(lostIds.flatMap((id) => listInstanceAddresses(configuredInstances, id)));
     if (this.failure !== undefined) this.#masterIdsAtRestore = [...this.#masterIdsAtRestore, ...lostIds];
   }
 
@@ -130,13 +135,16 @@ export class AddressLifetimes {
     nowMs: number,
   ): readonly AddressOnDevice[] {
     const present = new Set(heldInstances.length === 0 ? [] : hostAddresses.map(nameOf));
-    const dueMs = new Map<string, number>();
-    const missing = listAddresses(heldInstances).filter((address) => {
+    const lostAfterMs = new Map<string, number>();
+    const missing = listInstanceAddresses(heldInstances).filter((address) => {
       const name = nameOf(address);
-      dueMs.set(name, present.has(name) ? nowMs : (this.#dueMs.get(name) ?? nowMs + addTimeoutMs));
+      lostAfterMs.set(
+        name,
+        present.has(name) ? nowMs : (this.#lostAfterMs.get(name) ?? nowMs + addTimeoutMs),
+      );
       return !present.has(name);
     });
-    this.#dueMs = dueMs;
+    this.#lostAfterMs = lostAfterMs;
     return missing;
   }
 
@@ -156,23 +164,23 @@ export class AddressLifetimes {
     const links = this.#hostNetwork.observeLinks().filter(({ isUp, hasCarrier }) => isUp && hasCarrier);
     return missing.filter(
       (address) =>
-        nowMs >= (this.#dueMs.get(nameOf(address)) ?? nowMs) &&
+        nowMs >= (this.#lostAfterMs.get(nameOf(address)) ?? nowMs) &&
         links.some(({ name }) => name === address.device),
     );
   }
 
   /**
-   * Adds or renews addresses, and removes them again if keepalived has resigned meanwhile. When it resigns, keepalived
-   * first removes the placeholder address on `lo` that marks a master (vrrp_restore_interface). So while that is
-   * present, keepalived has yet to remove the other addresses, and will do so itself.
+   * Adds or renews addresses, and removes them again if keepalived has resigned meanwhile. keepalived marks a master by
+   * a placeholder address on `lo`, and removes that first when it resigns (vrrp_restore_interface). So if the
+   * placeholder is still present, keepalived will itself remove the addresses that were just added.
    */
   #addOrRenew(bindings: readonly VipBinding[], heldInstances: readonly InstanceAddresses[]): void {
-    this.#hostNetwork.setVipLifetime(bindings, lifetimeSeconds);
+    this.#hostNetwork.setVipLifetime(bindings, vipLifetimeSeconds);
     const hostAddresses = this.#hostNetwork.observeAddresses();
     const resigned = heldInstances.filter(
       ({ virtualRouterId }) => !isMasterOf(virtualRouterId, hostAddresses),
     );
-    if (resigned.length > 0) this.#remove([...listAddresses(resigned), ...resigned.map(watchdogOf)]);
+    if (resigned.length > 0) this.#remove([...listInstanceAddresses(resigned), ...resigned.map(watchdogOf)]);
   }
 
   #remove(addresses: readonly AddressOnDevice[]): LvsError | undefined {
@@ -195,7 +203,7 @@ export class AddressLifetimes {
     const { vrrpInterface } = this.#router.peers;
     if (vrrpInterface === undefined) return;
     const hostAddresses = this.#hostNetwork.observeAddresses();
-    const placeholders = this.#router.configured
+    const placeholders = this.#router.configuredInstances
       .filter(
         ({ virtualRouterId, addresses }) =>
           isMasterOf(virtualRouterId, hostAddresses) &&
@@ -213,7 +221,7 @@ export class AddressLifetimes {
    */
   #listHeldInstances(hostAddresses: readonly ObservedAddress[]): readonly InstanceAddresses[] {
     const onLoopback = hostAddresses.filter(({ device }) => device === 'lo');
-    return this.#router.configured.filter(
+    return this.#router.configuredInstances.filter(
       (instance) =>
         isMasterOf(instance.virtualRouterId, onLoopback) &&
         onLoopback.some(({ ip }) => ip === watchdogOf(instance).ip),

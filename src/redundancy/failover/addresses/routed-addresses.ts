@@ -11,8 +11,8 @@ type RoutedVipNetwork = Pick<HostNetwork, 'observeAddresses' | 'setVipLifetime' 
 const renewMs = 15_000;
 /**
  * How long the last election result still counts while keepalived does not run. keepalived may be down briefly, and in
- * a pod it exits just before the director. On exit, it gives the VIPs a lifetime of a minute, so the director must make
- * them permanent before that ends.
+ * a pod it exits just before the director. On exit, keepalived gives the VIPs a lifetime of a minute. The result must
+ * expire sooner, so that the director makes the VIPs permanent in time.
  */
 const resultExpiryMs = 30_000;
 
@@ -30,7 +30,7 @@ export class RoutedAddresses {
   readonly #lifetimeSeconds: number;
   #vipsInCommands: readonly IpAddress[] | undefined;
   #lastRenewalKey: string | undefined;
-  #routes: readonly IpAddress[] = [];
+  #localRouteVips: readonly IpAddress[] = [];
   #renewedMs = Number.NEGATIVE_INFINITY;
   #elected: { readonly routedMaster: 'This' | 'Other'; readonly atMs: number } | undefined;
 
@@ -75,13 +75,13 @@ export class RoutedAddresses {
    */
   release(bindings: readonly VipBinding[]): void {
     const released = new Set(bindings.map(({ vip }) => vip));
-    const remainingRoutes = this.#routes.filter((vip) => !released.has(vip));
-    if (remainingRoutes.length < this.#routes.length) this.#keepRoutes(remainingRoutes);
+    const remainingRoutes = this.#localRouteVips.filter((vip) => !released.has(vip));
+    if (remainingRoutes.length < this.#localRouteVips.length) this.#keepRoutes(remainingRoutes);
   }
 
   #keepRoutes(vips: readonly IpAddress[]): void {
     this.#hostNetwork.keepLocalRoutes(vips);
-    this.#routes = vips;
+    this.#localRouteVips = vips;
   }
 
   /**

@@ -13,7 +13,7 @@ import {
 import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import type { RoutedAddresses } from './routed-addresses.ts';
 import { SharingPolicy, type SharingInput, type SharedVipChange } from '../keepalived/sharing.ts';
-import { isMasterOf, listAddresses, toBinding } from '../vrrp/vrrp-instances.ts';
+import { isMasterOf, listInstanceAddresses, toBinding } from '../vrrp/vrrp-instances.ts';
 import { tryFindVrrpInterface } from '../vrrp/vrrp-peers.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
@@ -33,8 +33,11 @@ export type VipBinder = Pick<
 export class SharedVips implements VipBinder {
   readonly #router: VrrpRouter;
   readonly #hostNetwork: VipBinder;
-  readonly #routed: Pick<RoutedAddresses, 'release'>;
-  /** While an uplink is down, the director binds its VIPs to another device. keepalived keeps them on the uplink. */
+  readonly #routedAddresses: Pick<RoutedAddresses, 'release'>;
+  /**
+   * The shared VIPs. `uplink` can differ from the device of `binding`: while an uplink is down, the director binds its
+   * VIPs to another device, but keepalived keeps them on the uplink.
+   */
   readonly #vips = new Map<IpAddress, { readonly binding: VipBinding; readonly uplink: string }>();
   #all: readonly AddressOnDevice[] | undefined;
   /**
@@ -48,16 +51,18 @@ export class SharedVips implements VipBinder {
    * The dual VIPs (announced on an uplink and also routed) that the director has withdrawn from `lvs0` to `lo`. They
    * are remembered here because kernels before 5.18 do not mark addresses as ours.
    */
-  readonly #withdrawn = new Set<IpAddress>();
+  readonly #withdrawnVips = new Set<IpAddress>();
   /** The kernel's addresses at the last `observeAddresses`. */
   lastObserved: readonly ObservedAddress[] = [];
 
   constructor(router: VrrpRouter, hostNetwork: VipBinder, routed: Pick<RoutedAddresses, 'release'>) {
-    this.#routed = routed;
+    this.#routedAddresses = routed;
     this.#router = router;
     this.#hostNetwork = hostNetwork;
     // keepalived also holds `failover.gatewayAddresses`, which move with the VIPs but are no VIPs themselves.
-    const vips = listAddresses(router.instances).filter(({ ip }) => !router.policy.isGatewayAddress(ip));
+    const vips = listInstanceAddresses(router.instances).filter(
+      ({ ip }) => !router.policy.isGatewayAddress(ip),
+    );
     for (const vip of vips) this.#vips.set(vip.ip, { binding: toBinding(vip), uplink: vip.device });
     router.handover.resume(vips.map(toBinding));
   }
@@ -82,17 +87,23 @@ export class SharedVips implements VipBinder {
    * Records which VIPs are to be shared, without changing the host. The next reconcile passes VIPs between the director
    * and keepalived accordingly.
    */
-  follow(sharing: SharingInput): SharedVipChange | undefined {
+  updateSharingPolicy(sharing: SharingInput): SharedVipChange | undefined {
     const { policy: lastPolicy, keepalived, handover } = this.#router;
     const { directors, addressPools, isComplete } = sharing;
     // Until all objects have been read (`isComplete`), whatever an earlier process has shared stays unchanged.
     if (!isComplete && keepalived.configuration !== undefined) return undefined;
-    if (lastPolicy.source?.addressPools === addressPools && lastPolicy.source.directors === directors)
+    if (
+      lastPolicy.sharingInput?.addressPools === addressPools &&
+      lastPolicy.sharingInput.directors === directors
+    )
       return undefined;
     const policy = new SharingPolicy(lastPolicy.configuration, sharing, this.#isAloneAmong(directors));
     this.#router.policy = policy;
     const leaving = [...this.#vips.keys()].filter((ip) => !policy.isShared(ip));
-    const released = handover.scheduleReturn(leaving, leaving.length === 0 ? [] : this.#router.observeHeld());
+    const released = handover.scheduleReturn(
+      leaving,
+      leaving.length === 0 ? [] : this.#router.observeHeldAddresses(),
+    );
     this.#remove(released);
     this.#hasChanged = true;
     return {
@@ -109,7 +120,7 @@ export class SharedVips implements VipBinder {
    */
   advanceHandover(): void {
     const { handover, keepalived } = this.#router;
-    this.#remove(handover.beginReturn(() => this.#router.observeHeld()));
+    this.#remove(handover.beginReturn(() => this.#router.observeHeldAddresses()));
     handover.finish(this.#listReturning(), keepalived.isRunning);
   }
 
@@ -137,14 +148,14 @@ export class SharedVips implements VipBinder {
       device === routedVipDevice ||
       (device === withdrawnVipLoopback &&
         !handover.has(ip) &&
-        (protocol === vipAddressProtocol || this.#withdrawn.has(ip)));
+        (protocol === vipAddressProtocol || this.#withdrawnVips.has(ip)));
     // These are addresses of `failover.adoptAddresses`, which another program has added and the director may take over
     // as VIPs.
     const adoptable = findAdoptable(hostAddresses, policy.configuration);
     const isHidden = (address: ObservedAddress): boolean =>
       (adoptable.has(address) && policy.isShared(address.ip)) ||
       ((this.has(address.ip) || handover.has(address.ip)) && !isRouted(address)) ||
-      this.#isLeftOver(address) ||
+      this.#isBoundBeforeSharing(address) ||
       // keepalived marks a master by a placeholder address on `lo`. Newer kernels tag it with our protocol when its
       // lifetime is renewed, so it would look like a VIP.
       (address.device === 'lo' &&
@@ -160,7 +171,7 @@ export class SharedVips implements VipBinder {
       announce ? this.has(vip) || policy.isShared(vip) : this.has(vip) && isDual !== true;
     const shared = new Set(bindings.filter(isShared));
     for (const { vip, device, isDual } of bindings)
-      if (isDual === true && device === withdrawnVipLoopback) this.#withdrawn.add(vip);
+      if (isDual === true && device === withdrawnVipLoopback) this.#withdrawnVips.add(vip);
     if (this.#hasStaleVips) this.configure();
     const hostOutcomes = this.#hostNetwork.bindVips(bindings.filter((binding) => !shared.has(binding)));
     for (const binding of shared) {
@@ -168,13 +179,13 @@ export class SharedVips implements VipBinder {
       this.#vips.set(binding.vip, { binding, uplink: existing?.uplink ?? binding.device });
       this.#all = undefined;
     }
-    if (shared.size > 0) this.#releaseLeftOvers();
+    if (shared.size > 0) this.#releaseBoundBeforeSharing();
     return this.#commit(bindings, shared, hostOutcomes);
   }
 
   releaseVips(bindings: readonly VipBinding[]): VipOutcome[] {
     const { handover } = this.#router;
-    this.#routed.release(bindings);
+    this.#routedAddresses.release(bindings);
     const shared = new Set(
       bindings.filter(({ vip, device }) => this.#vips.get(vip)?.binding.device === device),
     );
@@ -187,7 +198,7 @@ export class SharedVips implements VipBinder {
       ),
     );
     for (const binding of formerlyRouted) shared.add(binding);
-    for (const { vip, device } of bindings) if (!isAnnouncingDevice(device)) this.#withdrawn.delete(vip);
+    for (const { vip, device } of bindings) if (!isAnnouncingDevice(device)) this.#withdrawnVips.delete(vip);
     const hostOutcomes = this.#hostNetwork.releaseVips(bindings.filter((binding) => !shared.has(binding)));
     handover.end(bindings.filter(({ vip }) => handover.has(vip) && !this.has(vip)));
     return this.#commit(bindings, shared, hostOutcomes);
@@ -228,15 +239,17 @@ export class SharedVips implements VipBinder {
   }
 
   /** Whether the director bound this address itself before it became shared. */
-  #isLeftOver({ ip, device, protocol }: ObservedAddress): boolean {
+  #isBoundBeforeSharing({ ip, device, protocol }: ObservedAddress): boolean {
     return protocol === vipAddressProtocol && isAnnouncingDevice(device) && this.#router.policy.isShared(ip);
   }
 
-  #releaseLeftOvers(): void {
-    const leftOvers = this.#hostNetwork.observeAddresses().filter((address) => this.#isLeftOver(address));
+  #releaseBoundBeforeSharing(): void {
+    const leftOvers = this.#hostNetwork
+      .observeAddresses()
+      .filter((address) => this.#isBoundBeforeSharing(address));
     if (leftOvers.length === 0) return;
     // Newer kernels tag keepalived's addresses with our protocol when the director renews their lifetime.
-    const held = new Set(this.#router.observeHeld().map(({ vip }) => vip));
+    const held = new Set(this.#router.observeHeldAddresses().map(({ vip }) => vip));
     const bindings = leftOvers.filter(({ ip }) => !held.has(ip)).map(toBinding);
     this.#router.handover.begin(bindings.filter(({ vip }) => this.has(vip)));
     this.#hostNetwork.releaseVips(bindings);

@@ -24,21 +24,21 @@ export class ConnectionSync {
   readonly #daemons: SyncDaemons;
   readonly #repairGate: RepairGate;
   /** A marker file that tells the next process that the daemons are ours. It holds `#boundTo`. */
-  readonly #file: string;
+  readonly #markerFile: string;
   /**
    * The interface index and the address of the daemons' sockets. The kernel lists only the name, which a new interface
    * can have too. Empty if unknown.
    */
   #boundTo: string;
-  #isStarted = false;
+  #areDaemonsExpected = false;
   /** Whether this process has started the daemons. On a full disk, the marker file cannot record that. */
   #hasStartedDaemons = false;
 
   constructor(daemons: SyncDaemons, stateDirectory: string, repairGate = immediateRepairGate) {
     this.#daemons = daemons;
     this.#repairGate = repairGate;
-    this.#file = join(stateDirectory, 'connection-sync');
-    this.#boundTo = readText(this.#file) ?? '';
+    this.#markerFile = join(stateDirectory, 'connection-sync');
+    this.#boundTo = readText(this.#markerFile) ?? '';
   }
 
   /**
@@ -59,23 +59,24 @@ export class ConnectionSync {
     const start = (): readonly string[] => {
       for (const { state } of runningDaemons.filter((daemon) => !isWanted(daemon)))
         this.#daemons.stopSyncDaemon(state);
-      if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#file))) {
+      if (missing.length > 0 || (this.#boundTo === '' && existsSync(this.#markerFile))) {
         this.#hasStartedDaemons = true;
-        saveFile(this.#file, boundTo, { sync: false });
+        saveFile(this.#markerFile, boundTo, { sync: false });
       }
       this.#boundTo = boundTo;
       for (const state of missing) this.#start({ state, ...desired });
       return missing.map((state) => `${state} sync daemon on ${desired.interface}`);
     };
-    const isLost =
-      (isStale && runningDaemons.length > 0) || (this.#isStarted && runningDaemons.length < roles.length);
-    if (!isLost) start();
+    const areDaemonsLost =
+      (isStale && runningDaemons.length > 0) ||
+      (this.#areDaemonsExpected && runningDaemons.length < roles.length);
+    if (!areDaemonsLost) start();
     else if (!this.#repairGate.run(repairSubjects.syncDaemons, start))
       throw new LvsError('LVS_SYNC_FAILED', 'The sync daemons of IPVS are lost again and again.', {
         hint: 'Find out which program stops them, or creates their interface anew.',
       });
-    this.#isStarted = true;
-    return isLost;
+    this.#areDaemonsExpected = true;
+    return areDaemonsLost;
   }
 
   #start(daemon: SyncDaemon): void {
@@ -98,11 +99,11 @@ export class ConnectionSync {
 
   /** Stops the daemons, unless another program started them. It is idempotent. */
   end(): void {
-    this.#isStarted = false;
-    if (!this.#hasStartedDaemons && !existsSync(this.#file)) return;
+    this.#areDaemonsExpected = false;
+    if (!this.#hasStartedDaemons && !existsSync(this.#markerFile)) return;
     for (const state of roles) this.#daemons.stopSyncDaemon(state);
     this.#hasStartedDaemons = false;
-    saveFile(this.#file, undefined);
+    saveFile(this.#markerFile, undefined);
   }
 }
 

@@ -29,7 +29,7 @@ const maxSyncSources = 4;
  */
 export class PeerSync {
   /** Gets each open connection of the VIPs that this director has taken over from another. */
-  onInherited: ((connection: OpenConnection) => void) | undefined;
+  onInheritedConnection: ((connection: OpenConnection) => void) | undefined;
   readonly #options: PeerSyncOptions;
   readonly #sourceNat: SourceNatSync | undefined;
   #vrrpInterface: VrrpInterface | undefined;
@@ -63,8 +63,12 @@ export class PeerSync {
       const message = `synchronizeSourceNAT needs an IPv4 address on ${vrrpInterface.device}.`;
       return new LvsError('LVS_SYNC_FAILED', message, { hint: 'Add one on each director, and restart it.' });
     }
-    const held = new Set(groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])));
-    return this.#session?.reconcile({ held, isVrrpBackup: groups.some(({ isMaster }) => !isMaster), rules });
+    const heldVips = new Set(groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])));
+    return this.#session?.reconcile({
+      heldVips,
+      isVrrpBackup: groups.some(({ isMaster }) => !isMaster),
+      rules,
+    });
   }
 
   /**
@@ -81,12 +85,15 @@ export class PeerSync {
     return this.#session !== undefined && this.#sourceNat?.isHandingOver(vip) === true;
   }
 
-  /** Makes IPVS look again for the real servers of these connections. */
-  async bindConnections(connections: readonly OpenConnection[]): Promise<void> {
-    await this.#session?.bindConnections(connections);
+  /**
+   * Makes IPVS look again for the real servers of these connections, which may have been missing when the connections
+   * were synchronised.
+   */
+  async rebindToServers(connections: readonly OpenConnection[]): Promise<void> {
+    await this.#session?.rebindToServers(connections);
   }
 
-  /** Passes the connections of the VIPs that were taken over to `onInherited` once more. */
+  /** Passes the connections of the VIPs that were taken over to `onInheritedConnection` once more. */
   relistInherited(): void {
     this.#session?.relistInherited();
   }
@@ -101,11 +108,11 @@ export class PeerSync {
    * (`beatMs`), so that they have had time to report their source addresses.
    * @throws LvsError
    */
-  keepFilter(filter: SyncFilter, directors: readonly IpAddress[]): void {
+  ensureSyncFilter(filter: SyncFilter, directors: readonly IpAddress[]): void {
     const { peers, clock } = this.#options;
-    if (this.#session === undefined) filter.keep(undefined);
+    if (this.#session === undefined) filter.ensureFilter(undefined);
     else if (clock.monotonicMs() - this.#openedMs > 2 * beatMs)
-      filter.keep(peers?.listSyncSources(directors));
+      filter.ensureFilter(peers?.listSyncSources(directors));
   }
 
   /** Idempotent. */
@@ -130,7 +137,7 @@ export class PeerSync {
       peers,
       members: { ownIp: ip, others, syncSources: [...new Set([ownIp, ...onDevice])] },
       sourceNat: this.#sourceNat,
-      onInherited: (connection) => this.onInherited?.(connection),
+      onInheritedConnection: (connection) => this.onInheritedConnection?.(connection),
       readIdleSeconds: () => syncDaemons.getTimeouts().tcp,
       clock,
     });

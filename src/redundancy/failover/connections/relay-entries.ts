@@ -14,7 +14,7 @@ export class RelayConntrackCleaner {
   readonly #table: ConntrackTable;
   #dueMs = 0;
   /** Whether the last sweep found relayed connections. */
-  areInUse = false;
+  hasRelayedConnections = false;
   /** Why the last deletion has failed. */
   problem: LvsError | undefined;
 
@@ -38,7 +38,7 @@ export class RelayConntrackCleaner {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + Math.max(pauseMs.min, pauseMs.perEntry * (readConntrack()?.entries ?? 0));
     try {
-      this.areInUse = await this.#table.deleteMarked(vrrpRelayMarks.onward);
+      this.hasRelayedConnections = await this.#table.deleteMarked(vrrpRelayMarks.onward);
       this.problem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;

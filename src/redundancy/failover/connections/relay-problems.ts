@@ -1,6 +1,7 @@
 /**
- * The reasons why connections to routed VIPs break when routers move them to another director, each with its remedy.
- * The relay would pass their packets on to the director that has the connection.
+ * A director relays a packet of a connection that it does not know to another director. Without that, connections to
+ * routed VIPs break when routers move them. This file describes what can keep the relay from working, with remedies.
+ * These are the sysctls that turn IP forwarding on.
  */
 import { LvsError, type IpAddress } from '#base';
 import { ringTunnel, type HostNetwork, type RingRoute } from '#host-network';
@@ -37,6 +38,8 @@ export function suggestTunnel([first]: readonly IpAddress[]): LvsError {
 /**
  * Finds a sysctl that breaks the relay. These settings protect the host, so the director leaves changing them to the
  * administrator.
+ * The `RingRoute` says how this host relays to the next director. Its `copies` are the IP families that the host does
+ * not forward, and whose packets it relays as copies instead.
  */
 export function findSysctlProblem(
   { device, families, copies: [copiedFamily], tunnelSource }: RingRoute,
@@ -46,11 +49,11 @@ export function findSysctlProblem(
   // The kernel uses the maximum of the sysctl for all interfaces and that of one interface.
   const isEffectivelyOne = (...paths: string[]) =>
     Math.max(...[...hostNetwork.sysctls.read(paths).values()].map(Number)) === 1;
-  const isOffDefaultRoute =
+  const isRelayOffDefaultRoute =
     tunnelSource === undefined && defaultDevices.length > 0 && !defaultDevices.includes(device);
   const filter = `net/ipv4/conf/${device}/rp_filter`;
   if (
-    isOffDefaultRoute &&
+    isRelayOffDefaultRoute &&
     families.includes('IPv4') &&
     isEffectivelyOne('net/ipv4/conf/all/rp_filter', filter)
   )

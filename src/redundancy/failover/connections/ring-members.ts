@@ -60,7 +60,7 @@ export class RingMembers {
   }
 
   /** Whether the director at `ip` is known to be no member, or is a member whose hardware address is known. */
-  isKnown(ip: IpAddress): boolean {
+  isMembershipResolved(ip: IpAddress): boolean {
     return this.#members.get(ip)?.hardwareAddress !== undefined || this.#nonMembers.has(ip);
   }
 

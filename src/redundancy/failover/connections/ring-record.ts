@@ -1,7 +1,7 @@
 /**
- * Keeps the sets in which a director records the connections to routed VIPs that it has accepted. Packets of other
- * connections are relayed around the ring, in which each director passes them to the next. The sets are in nftables
- * (`ringTable`) if the kernel allows it, and otherwise ipsets (`ringSets`).
+ * Keeps the sets in which a director records the connections to routed VIPs that it has accepted. The directors form a
+ * ring, in which each relays the packets of all other connections to the next. The sets are in nftables (`ringTable`)
+ * if the kernel allows it, and otherwise ipsets (`ringSets`). `Ring.record` says which are in use.
  */
 import { type Clock, type IpFamily } from '#base';
 import {
@@ -79,7 +79,7 @@ export class RingRecord {
     // would run out of TTL and its connection be reset. `isJoining` drops such packets until the new rules are in
     // force.
     const isTooLong = ring.members.length >= 2 * ((inForce?.ring ?? ring).members.length + 1);
-    this.#keepTables(isTooLong ? { ...ring, isJoining: true } : ring, families);
+    this.#ensureTables(isTooLong ? { ...ring, isJoining: true } : ring, families);
   }
 
   /**
@@ -88,7 +88,7 @@ export class RingRecord {
    * @throws LvsError
    */
   reconcile(rules: PacketRules, ring: Ring): void {
-    this.#keepTables(ring, listFamilies(rules));
+    this.#ensureTables(ring, listRelayedFamilies(rules));
     const isDue = this.#needsCopyFromIpvs || (ring.record === 'Both' && this.#completeAtMs === undefined);
     if (isDue && !this.#isCopying) void this.#fillSets(rules, ring);
   }
@@ -110,7 +110,7 @@ export class RingRecord {
    * Creates or repairs the nftables table of each family. `keep` returns true if the table is new, and so lacks
    * connections.
    */
-  #keepTables(ring: Ring, families: readonly IpFamily[]): void {
+  #ensureTables(ring: Ring, families: readonly IpFamily[]): void {
     if (ring.record === 'Ipsets') return;
     for (const family of families)
       if (this.#options.hostNetwork.ringTable.keep(ring, family)) this.#needsCopyFromIpvs = true;
@@ -153,6 +153,6 @@ function asRingEntry(entry: ConnectionTableEntry, rules: PacketRules): RingEntry
 }
 
 /** Lists the IP families in which the rules have routed VIPs to relay. */
-export function listFamilies(rules: PacketRules): readonly IpFamily[] {
+export function listRelayedFamilies(rules: PacketRules): readonly IpFamily[] {
   return (['IPv4', 'IPv6'] as const).filter((family) => hasTrait(rules, 'routed', family));
 }

@@ -2,14 +2,14 @@ import type { HostNetwork, VipBinding } from '#host-network';
 import { messageTags, type Peers } from '#peers';
 
 /**
- * The probes are 100 ms apart, so the roll call ends before a client's third retransmission, about half a second after
- * a takeover. The fourth would come only 1.6 s later.
+ * The probes are 100 ms apart. So the roll call ends before a client's third retransmission, which comes about half a
+ * second after a takeover. The fourth would not come until 1.6 s later.
  */
 const maxProbes = 3;
 
 /**
- * Finds out right after a takeover whether a director is dead, by probing all others in quick succession. The kernel's
- * own neighbour probes take seconds, during which that director's clients would be relayed to a dead host.
+ * A roll call probes all other directors in quick succession, right after a takeover, to find out whether one is dead.
+ * The kernel's own neighbour probes take seconds, during which that director's clients would be relayed to a dead host.
  */
 export class RollCall {
   readonly #hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;

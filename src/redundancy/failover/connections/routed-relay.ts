@@ -26,7 +26,7 @@ import {
   suggestTunnel,
 } from './relay-problems.ts';
 import { RingMembers, type RingMembersOptions } from './ring-members.ts';
-import { listFamilies, RingRecord } from './ring-record.ts';
+import { listRelayedFamilies, RingRecord } from './ring-record.ts';
 import type { PacketRulesAccess } from './sync-filter.ts';
 
 export interface RoutedRelayOptions extends RingMembersOptions {
@@ -91,12 +91,12 @@ export class RoutedRelay implements PacketRulesAccess {
   /** Whether other directors may still take this one for a member, although it relays no port. */
   #mustAnnounceLeaving = false;
   /** Whether the ring has been set up, by this process or an earlier one. */
-  #hasBegun = false;
-  /** Until then, this director stays out of the ring to record its older connections; see `#begin`. */
+  #isRingSetUp = false;
+  /** Until this time, this director stays out of the ring to record its older connections; see `#planRingEntry`. */
   #outsideRingUntilMs = Number.NEGATIVE_INFINITY;
   #recountAtMs = 0;
   /** The end of the wait for the other directors, during which packets of unknown connections are dropped. */
-  #joinedAtMs = Number.NEGATIVE_INFINITY;
+  #joiningEndsAtMs = Number.NEGATIVE_INFINITY;
   #rejection: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
   constructor(iptables: PacketRulesAccess, options: RoutedRelayOptions) {
@@ -116,7 +116,7 @@ export class RoutedRelay implements PacketRulesAccess {
   countOwnConnections(state: RingState): number {
     const allRules = this.#last?.allRules;
     if (allRules?.ring === undefined || allRules.ring.members.length === 0) return 0;
-    const count = attempt(() => this.#count([state], listFamilies(allRules)));
+    const count = attempt(() => this.#countRecorded([state], listRelayedFamilies(allRules)));
     return count instanceof LvsError ? Number.POSITIVE_INFINITY : count;
   }
 
@@ -130,7 +130,7 @@ export class RoutedRelay implements PacketRulesAccess {
     const { ring } = allRules;
     if (this.#ring === undefined && ring?.hasTunnel === this.#hasTunnel)
       for (const ip of ring.members) this.#members.add(ip);
-    this.#hasBegun ||= this.#ring === undefined && ring?.isJoining === false;
+    this.#isRingSetUp ||= this.#ring === undefined && ring?.isJoining === false;
     this.#ring ??= ring;
     this.#last = {
       allRules,
@@ -158,7 +158,7 @@ export class RoutedRelay implements PacketRulesAccess {
     const last = this.#last;
     if (last === undefined) return undefined;
     // The trait `routed` means that the rules have ports of routed VIPs to relay.
-    if (!hasTrait(last.otherRules, 'routed')) return this.#end();
+    if (!hasTrait(last.otherRules, 'routed')) return this.#leaveRing();
     if (this.#options.clock.monotonicMs() >= (this.#rejection?.untilMs ?? 0)) this.#rejection = undefined;
     if (this.#rejection !== undefined || facts.isDrainComplete || this.#isOutsideRing)
       this.#members.announce(false);
@@ -169,7 +169,7 @@ export class RoutedRelay implements PacketRulesAccess {
     const recordError = ring && attempt(() => this.#record.reconcile(last.allRules, ring));
     const problem =
       this.#rejection?.error ??
-      (vrrpInterface && this.#join(last.otherRules, vrrpInterface, directors, facts));
+      (vrrpInterface && this.#updateMembership(last.otherRules, vrrpInterface, directors, facts));
     if (!isSamePacketRules(last.allRules, this.#addRing(last.otherRules)))
       this.#writes.repair(() => this.#write(last.otherRules));
     return recordError instanceof LvsError ? describeRelayRejection(recordError) : problem;
@@ -182,15 +182,15 @@ export class RoutedRelay implements PacketRulesAccess {
   #limitJoining(): void {
     if (this.#ring?.isJoining !== true) return;
     const nowMs = this.#options.clock.monotonicMs();
-    if (!Number.isFinite(this.#joinedAtMs)) this.#joinedAtMs = nowMs + joiningMs;
-    if (nowMs >= this.#joinedAtMs) this.#ring = { ...this.#ring, isJoining: false };
+    if (!Number.isFinite(this.#joiningEndsAtMs)) this.#joiningEndsAtMs = nowMs + joiningMs;
+    if (nowMs >= this.#joiningEndsAtMs) this.#ring = { ...this.#ring, isJoining: false };
   }
 
   /**
    * Updates this director's place in the ring.
    * @returns the problem to report, if any
    */
-  #join(
+  #updateMembership(
     rules: PacketRules,
     vrrpInterface: VrrpInterface,
     directors: readonly IpAddress[],
@@ -204,7 +204,7 @@ export class RoutedRelay implements PacketRulesAccess {
     );
     const candidates = this.#hasTunnel ? [...vrrpInterface.others, ...inOtherSubnets] : vrrpInterface.others;
     const error = attempt(() => this.#updateRing(rules, { ...vrrpInterface, others: candidates }, facts));
-    if (error !== undefined) return this.#hasBegun ? error : this.#reject(error);
+    if (error !== undefined) return this.#isRingSetUp ? error : this.#reject(error);
     if (!this.#hasTunnel && inOtherSubnets.length > 0) return suggestTunnel(inOtherSubnets);
     if (candidates.length === 0) return undefined;
     if (this.#isOutsideRing) return describeRelayNotReady();
@@ -213,12 +213,12 @@ export class RoutedRelay implements PacketRulesAccess {
 
   #updateRing(rules: PacketRules, vrrpInterface: VrrpInterface, facts: RelayFacts): undefined {
     const { hostNetwork, clock, syncDaemons } = this.#options;
-    const families = listFamilies(rules);
-    if (!this.#hasBegun) this.#begin(families, facts);
+    const families = listRelayedFamilies(rules);
+    if (!this.#isRingSetUp) this.#planRingEntry(families, facts);
     else if (this.#isOutsideRing) this.#recount(families, facts);
     const liveMembers = this.#members.refresh(this.#isOutsideRing ? [] : vrrpInterface.others, vrrpInterface);
-    if (vrrpInterface.others.every((ip) => this.#members.isKnown(ip)))
-      this.#joinedAtMs = Number.NEGATIVE_INFINITY;
+    if (vrrpInterface.others.every((ip) => this.#members.isMembershipResolved(ip)))
+      this.#joiningEndsAtMs = Number.NEGATIVE_INFINITY;
     const members = [...liveMembers].flatMap(([ip, hardwareAddress]) =>
       hardwareAddress !== undefined || this.#ring?.members.includes(ip) === true ? ip : [],
     );
@@ -253,26 +253,27 @@ export class RoutedRelay implements PacketRulesAccess {
       copies,
       idleSeconds: tcp,
       finSeconds: tcpFin,
-      isJoining: !canSetRoutes || clock.monotonicMs() < this.#joinedAtMs,
+      isJoining: !canSetRoutes || clock.monotonicMs() < this.#joiningEndsAtMs,
       hasTunnel: this.#hasTunnel,
       record: this.#record.chooseStorage(this.#ring?.record),
     };
-    this.#hasBegun = true;
+    this.#isRingSetUp = true;
   }
 
   /**
-   * Decides whether this director joins the ring at once. Connections that are older than the sets, as after an
-   * upgrade, are recorded only when one of their packets has gone round the ring and returned. It may not return while
-   * members join, or past a firewall. So a director with such connections first forms a ring by itself to record them.
+   * Decides whether this director joins the ring at once. It may have connections that are older than the sets, as
+   * after an upgrade. Such a connection is recorded only when one of its packets has gone round the ring and returned.
+   * That packet can be lost while members are joining, or at a firewall. So a director with such connections first
+   * forms a ring by itself to record them.
    */
-  #begin(families: readonly IpFamily[], facts: RelayFacts): void {
+  #planRingEntry(families: readonly IpFamily[], facts: RelayFacts): void {
     const { hostNetwork, clock, syncDaemons } = this.#options;
     if (this.#record.chooseStorage() === 'Ipsets') hostNetwork.ringSets.create(families);
     const { tcp } = syncDaemons.getTimeouts();
     const seconds = hostNetwork.listFirewalls().length > 0 ? tcp : Math.min(tcp, recordingSeconds);
-    if (facts.countConnections() > 0 && this.#count(ringStates, families) === 0)
+    if (facts.countConnections() > 0 && this.#countRecorded(ringStates, families) === 0)
       this.#outsideRingUntilMs = clock.monotonicMs() + 1000 * seconds;
-    else this.#joinedAtMs = clock.monotonicMs() + joiningMs;
+    else this.#joiningEndsAtMs = clock.monotonicMs() + joiningMs;
   }
 
   /**
@@ -283,11 +284,11 @@ export class RoutedRelay implements PacketRulesAccess {
     const nowMs = this.#options.clock.monotonicMs();
     if (nowMs < this.#recountAtMs) return;
     this.#recountAtMs = nowMs + recountMs;
-    if (facts.countConnections() <= this.#count(['open', 'stray'], families))
+    if (facts.countConnections() <= this.#countRecorded(['open', 'stray'], families))
       this.#outsideRingUntilMs = nowMs;
   }
 
-  #count(states: readonly RingState[], families: readonly IpFamily[]): number {
+  #countRecorded(states: readonly RingState[], families: readonly IpFamily[]): number {
     return this.#record.count(this.record ?? this.#record.chooseStorage(), states, families);
   }
 
@@ -298,14 +299,14 @@ export class RoutedRelay implements PacketRulesAccess {
   /**
    * Leaves the ring when no port is relayed any more. Its routes and sets are removed once its iptables rules are gone.
    */
-  #end(): undefined {
+  #leaveRing(): undefined {
     this.#mustAnnounceLeaving ||= this.#ring !== undefined || this.#options.configuration.relay === 'Off';
     if (this.#mustAnnounceLeaving) this.#members.announce(false);
     if (this.#ring === undefined || this.#last?.allRules.ring !== undefined) return;
     this.#removeRoutes();
     this.#record.remove();
     this.#ring = undefined;
-    this.#hasBegun = false;
+    this.#isRingSetUp = false;
   }
 
   #removeRoutes(): void {
@@ -339,10 +340,10 @@ export class RoutedRelay implements PacketRulesAccess {
   async #tryRing(allRules: PacketRules, otherRules: PacketRules): Promise<LvsError | undefined> {
     try {
       if (allRules.ring !== undefined)
-        this.#record.ensureSets(allRules.ring, listFamilies(allRules), this.#last?.allRules);
+        this.#record.ensureSets(allRules.ring, listRelayedFamilies(allRules), this.#last?.allRules);
       await this.#commit(allRules, otherRules);
       if (allRules.ring !== undefined)
-        this.#record.ensureSets(allRules.ring, listFamilies(allRules), allRules);
+        this.#record.ensureSets(allRules.ring, listRelayedFamilies(allRules), allRules);
       return undefined;
     } catch (error) {
       if (!isLvsError(error) || isContention(error)) throw error;

@@ -30,25 +30,26 @@ const pauseMsPerEntry = { listed: 0.05, searched: 0.002 };
  */
 const partCount = 30;
 /**
- * Each read sends one part for each such interval since the last read, so that no replica expires before it is renewed.
+ * A read sends one part for each `partIntervalMs` that has passed since the last read, so that no replica expires
+ * before it is renewed.
  */
-const partMs = 10_000;
+const partIntervalMs = 10_000;
 /** Entries are handed on in batches of at least this size, which fill their datagrams. */
 const batchEntries = 256;
 /** Writing a replica takes up to 70 µs, so the other directors would drop datagrams at a higher rate. */
 const entriesPerMs = 8;
 /**
- * How many times a new entry is sent if its VIP has moved away. Copies are needed because the new master cannot repeat
- * an entry that it has missed.
+ * How many times a new entry is sent if its VIP has moved away. It is sent several times because the new master cannot
+ * repeat an entry that it has missed.
  */
-const copiesAfterMove = 3;
+const sendsAfterMove = 3;
 /**
- * The number of sends that is assumed for an entry which a process finds at its start. It is less than
- * `copiesAfterMove`, so the entry is sent again: the last process may have ended together with its keepalived before it
- * had read the newest entries. It is more than 0, so the IPVS connections of such entries are left to the kernel's sync
+ * How often an entry is assumed to have been sent if it exists already when this process starts. The number is below
+ * `sendsAfterMove`, so the entry is sent again: the previous process may have ended together with its keepalived before
+ * it had read the newest entries. It is above 0, so the IPVS connection of the entry is left to the kernel's sync
  * daemon.
  */
-const copiesBeforeStart = 1;
+const sendsAssumedAtStart = 1;
 /** A replica outlives the IPVS timeout by this much. IPVS normally deletes it earlier, together with its connection. */
 const marginSeconds = 600;
 
@@ -62,14 +63,14 @@ export interface SourceNatBatch {
 export class SourceNatSync {
   readonly #table: Pick<ConntrackTable, 'list' | 'replicate'>;
   readonly #clock: Clock;
-  readonly #countAll: () => number;
+  readonly #countConntrackEntries: () => number;
   /** For each entry that this host had created by the last read, how many reads have returned it. */
-  #reads: ReadCounts | undefined;
-  #held: ReadonlySet<IpAddress> = new Set();
+  #readCounts: ReadCounts | undefined;
+  #heldVips: ReadonlySet<IpAddress> = new Set();
   #startedMs: number | undefined;
   #dueMs = Number.NEGATIVE_INFINITY;
   #isReading = false;
-  #part = 0;
+  #nextPart = 0;
   /** What the next read sends in full: all SNAT entries, or their IPVS connections too. */
   #repeat: 'Entries' | 'Connections' | undefined = 'Entries';
   /** The VIPs that have moved away since the last complete read began. */
@@ -79,9 +80,9 @@ export class SourceNatSync {
   constructor(
     table: Pick<ConntrackTable, 'list' | 'replicate'>,
     clock: Clock,
-    countAll = (): number => readConntrack()?.entries ?? 0,
+    countConntrackEntries = (): number => readConntrack()?.entries ?? 0,
   ) {
-    this.#countAll = countAll;
+    this.#countConntrackEntries = countConntrackEntries;
     this.#table = table;
     this.#clock = clock;
   }
@@ -93,14 +94,14 @@ export class SourceNatSync {
 
   /** Whether this director has held the VIP, and may not have sent the state of its youngest connections yet. */
   isHandingOver(vip: IpAddress): boolean {
-    return this.#held.has(vip) || this.#movedAway.has(vip);
+    return this.#heldVips.has(vip) || this.#movedAway.has(vip);
   }
 
   /**
    * Makes the next read send all entries of the VIPs that this director holds.
    * @param withConnections whether IPVS on the other directors has to learn their connections too
    */
-  repeatAll(withConnections = false): void {
+  resendAllEntries(withConnections = false): void {
     this.#repeat = withConnections || this.#repeat === 'Connections' ? 'Connections' : 'Entries';
   }
 
@@ -110,18 +111,18 @@ export class SourceNatSync {
    * @param held the VIPs that this director holds
    */
   async collect(held: ReadonlySet<IpAddress>, send: (batch: SourceNatBatch) => void): Promise<void> {
-    const lost = [...this.#held].filter((vip) => !held.has(vip));
+    const lost = [...this.#heldVips].filter((vip) => !held.has(vip));
     // A new master reads at once to send its new connections, however long the pause would have been.
-    if (held.size > this.#held.size) this.#dueMs = Number.NEGATIVE_INFINITY;
+    if (held.size > this.#heldVips.size) this.#dueMs = Number.NEGATIVE_INFINITY;
     if (lost.length > 0) this.#movedAway = new Set([...this.#movedAway, ...lost]);
-    this.#held = held;
+    this.#heldVips = held;
     const movedAway = this.#movedAway;
     const startMs = this.#clock.monotonicMs();
     if (this.#isReading || (startMs < this.#dueMs && movedAway.size === 0)) return;
     this.#isReading = true;
     try {
       const listed = await this.#read(held, startMs, send);
-      const searched = this.#countAll();
+      const searched = this.#countConntrackEntries();
       this.#dueMs =
         startMs +
         Math.max(minReadIntervalMs, listed * pauseMsPerEntry.listed + searched * pauseMsPerEntry.searched);
@@ -142,10 +143,10 @@ export class SourceNatSync {
     send: (batch: SourceNatBatch) => void,
   ): Promise<number> {
     let listed = 0;
-    const [firstPart, repeat] = [this.#part, this.#repeat];
-    const dueParts = Math.max(1, Math.ceil((startMs - (this.#startedMs ?? startMs)) / partMs));
+    const [firstPart, repeat] = [this.#nextPart, this.#repeat];
+    const dueParts = Math.max(1, Math.ceil((startMs - (this.#startedMs ?? startMs)) / partIntervalMs));
     this.#startedMs = startMs;
-    this.#part = (firstPart + dueParts) % partCount;
+    this.#nextPart = (firstPart + dueParts) % partCount;
     this.#repeat = undefined;
     const reads = new ReadCounts();
     const newlyEstablished: SourceNatEntry[] = [];
@@ -155,15 +156,17 @@ export class SourceNatSync {
     for await (const entries of this.#table.list(held.size > 0)) {
       listed += entries.length;
       for (const entry of entries) {
-        const timesSent = entry.isReplica ? copiesAfterMove : (this.#reads?.get(entry) ?? copiesBeforeStart);
-        if (!entry.isReplica) reads.set(entry, Math.min(timesSent + 1, copiesAfterMove));
+        const timesSent = entry.isReplica
+          ? sendsAfterMove
+          : (this.#readCounts?.get(entry) ?? sendsAssumedAtStart);
+        if (!entry.isReplica) reads.set(entry, Math.min(timesSent + 1, sendsAfterMove));
         const isHeld = held.has(entry.vip);
         const isDue = isHeld
           ? repeat !== undefined || (entry.sourcePort + partCount - firstPart) % partCount < dueParts
-          : timesSent < copiesAfterMove;
-        const isUnknown = timesSent === 0 || (isHeld && repeat === 'Connections');
-        if (isUnknown && entry.state === 'Established') newlyEstablished.push(entry);
-        else if (isUnknown || isDue) others.push(entry);
+          : timesSent < sendsAfterMove;
+        const isUnknownToPeers = timesSent === 0 || (isHeld && repeat === 'Connections');
+        if (isUnknownToPeers && entry.state === 'Established') newlyEstablished.push(entry);
+        else if (isUnknownToPeers || isDue) others.push(entry);
       }
       const waiting = newlyEstablished.length + others.length;
       if (waiting < batchEntries) continue;
@@ -171,7 +174,7 @@ export class SourceNatSync {
       await sleep(waiting / entriesPerMs);
     }
     flush();
-    this.#reads = reads;
+    this.#readCounts = reads;
     return listed;
   }
 
@@ -185,7 +188,7 @@ export class SourceNatSync {
 /**
  * How many reads have returned each entry, up to 3. Each real server has its own map of small integers, from source
  * port to client port and count. One map of a million strings would stall the process whenever it grows or is
- * collected.
+ * garbage-collected.
  */
 class ReadCounts {
   readonly #byServer = new Map<string, Map<number, number>>();

@@ -32,11 +32,11 @@ export class SyncComparison {
   #roundsBehind: ReadonlyMap<number, number> = new Map();
   #neighbours: readonly IpAddress[] = [];
   #round = 0;
-  #roundAtMs = Number.NEGATIVE_INFINITY;
+  #nextRoundAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(peers: Pick<Peers, 'send' | 'listen'> | undefined) {
     this.#peers = peers;
-    peers?.listen('connectionCounts', (bytes, from) => this.#hear(bytes, from));
+    peers?.listen('connectionCounts', (bytes, from) => this.#receiveReport(bytes, from));
   }
 
   /**
@@ -51,8 +51,8 @@ export class SyncComparison {
     nowMs: number,
   ): LvsError | undefined {
     this.#neighbours = neighbours;
-    if (nowMs >= this.#roundAtMs) {
-      this.#roundAtMs = nowMs + roundMs;
+    if (nowMs >= this.#nextRoundAtMs) {
+      this.#nextRoundAtMs = nowMs + roundMs;
       this.#compare(groups, count);
     }
     const behind = groups.find(
@@ -91,7 +91,7 @@ export class SyncComparison {
     if (entries.length > 0) this.#peers?.send(Buffer.concat([magic, ...entries]));
   }
 
-  #hear(bytes: Buffer, master: IpAddress): void {
+  #receiveReport(bytes: Buffer, master: IpAddress): void {
     if (!this.#neighbours.includes(master) || !magic.equals(bytes.subarray(0, magic.length))) return;
     for (let at = magic.length; at + entryBytes <= bytes.length; at += entryBytes)
       this.#reports.set(bytes.readUInt8(at), {

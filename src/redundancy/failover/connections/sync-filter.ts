@@ -10,9 +10,10 @@ import {
 export type PacketRulesAccess = Pick<HostNetwork, 'writePacketRules' | 'observePacketRules'>;
 
 /**
- * Adds iptables rules that let only directors reach the kernel's sync daemon, which accepts any sender. Their addresses
- * are learnt at run time, so these rules are removed from what the director reads and compares with its plan. The rules
- * of an earlier process stay until `keep` is called.
+ * Adds a filter of iptables rules that lets only directors reach the kernel's sync daemon, which accepts any sender.
+ * The addresses of the directors are learnt at run time, so they are not in the plan. The filter is therefore hidden
+ * from the rules that the director reads and compares with its plan. The filter of an earlier process stays until
+ * `ensureFilter` is called.
  */
 export class SyncFilter implements PacketRulesAccess {
   readonly #iptables: PacketRulesAccess;
@@ -62,7 +63,7 @@ export class SyncFilter implements PacketRulesAccess {
   }
 
   /** Writes or repairs the filter. @param ips undefined admits every sender @throws LvsError */
-  keep(ips: readonly IpAddress[] | undefined): void {
+  ensureFilter(ips: readonly IpAddress[] | undefined): void {
     if (!isEqualJson(ips, this.#sources?.ips)) this.#isCurrent = false;
     this.#sources = { ips };
     const last = this.#last;

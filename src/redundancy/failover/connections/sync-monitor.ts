@@ -23,31 +23,31 @@ export class SyncMonitor {
    * The beats since a director last appeared. Beats in which no director is heard do not count, so that no copy of the
    * table is skipped.
    */
-  #sinceAppeared = Number.POSITIVE_INFINITY;
+  #beatsSinceAppearance = Number.POSITIVE_INFINITY;
   #lastDirectorBeat = Number.NEGATIVE_INFINITY;
   /** The beat in which each port was last heard, or in which there was no master to hear. */
-  readonly #heard = { kernelPort: 0, directorPort: 0 };
+  readonly #lastHeardBeat = { kernelPort: 0, directorPort: 0 };
 
   /** Whether the kernel's port has not been heard for a while. The caller should then listen on it for one datagram. */
-  get needsSample(): boolean {
-    return this.#beat - this.#heard.kernelPort >= silentBeats;
+  get shouldSampleKernelPort(): boolean {
+    return this.#beat - this.#lastHeardBeat.kernelPort >= silentBeats;
   }
 
   hearKernelPort(): void {
-    this.#heard.kernelPort = this.#beat;
+    this.#lastHeardBeat.kernelPort = this.#beat;
   }
 
   /**
    * @param hasAppeared whether the director is new, has restarted or was silent, so that it may have missed connections
    */
   hearDirector(hasAppeared: boolean): void {
-    if (hasAppeared) this.#sinceAppeared = 0;
-    this.#lastDirectorBeat = this.#heard.directorPort = this.#beat;
+    if (hasAppeared) this.#beatsSinceAppearance = 0;
+    this.#lastDirectorBeat = this.#lastHeardBeat.directorPort = this.#beat;
   }
 
   /** Has the table sent as if a director had appeared. */
-  resend(): void {
-    this.#sinceAppeared = 0;
+  requestTableResend(): void {
+    this.#beatsSinceAppearance = 0;
   }
 
   /**
@@ -57,10 +57,10 @@ export class SyncMonitor {
    */
   beat(isVrrpBackup: boolean): boolean {
     this.#beat++;
-    if (!isVrrpBackup) this.#heard.kernelPort = this.#heard.directorPort = this.#beat;
+    if (!isVrrpBackup) this.#lastHeardBeat.kernelPort = this.#lastHeardBeat.directorPort = this.#beat;
     // Reading a large table takes a core for up to a minute, which is wasted on a director that is gone again.
     const isHeard = this.#beat - this.#lastDirectorBeat <= silentBeats;
-    return isHeard && resendBeats.includes(++this.#sinceAppeared);
+    return isHeard && resendBeats.includes(++this.#beatsSinceAppearance);
   }
 
   /**
@@ -69,7 +69,7 @@ export class SyncMonitor {
    */
   findProblem(device: string, needsDirectorPort: boolean): LvsError | undefined {
     const names = needsDirectorPort ? (['kernelPort', 'directorPort'] as const) : (['kernelPort'] as const);
-    const silentPort = names.find((name) => this.#beat - this.#heard[name] > beatsUntilProblem);
+    const silentPort = names.find((name) => this.#beat - this.#lastHeardBeat[name] > beatsUntilProblem);
     if (silentPort === undefined) return undefined;
     return new LvsError(
       'LVS_SYNC_FAILED',

@@ -23,9 +23,9 @@ import {
   decodeMessage,
   encodeMessage,
   isSameSession,
-  sendToOwnDaemon,
+  sendToOwnSyncDaemon,
   SyncSocket,
-  type Members,
+  type DirectorAddresses,
   type Peers,
 } from '#peers';
 import type { SourceNatSync } from './source-nat-sync.ts';
@@ -40,8 +40,8 @@ const connectionsPerDatagram = 16;
  */
 const flushMs = 3000;
 /**
- * The limits for sending half-open connections to a new master, which withholds its resets for about `ms`. The `count`
- * keeps a SYN flood from being copied.
+ * The limits for sending half-open connections to a new master. Sending stops after `ms`, because the new master
+ * withholds its resets for about that long. It also stops after `count` connections, so that a SYN flood is not copied.
  */
 const handshakeLimits = { ms: 10_000, count: 10_000 };
 /** The time limit for listing the connections of VIPs that have moved here. Linux 6.1 needs quadratic time for that. */
@@ -53,21 +53,21 @@ export interface SyncSessionOptions {
   readonly ownIp: IpAddress;
   readonly syncId: number;
   /** The directors of this subnet, which share the multicast group. */
-  readonly members: Members;
+  readonly members: DirectorAddresses;
   readonly peers: Pick<Peers, 'joinGroup' | 'listen' | 'listSyncSources'>;
   /** Undefined unless SNAT state is synchronized. */
   readonly sourceNat: SourceNatSync | undefined;
   /** Returns the IPVS timeout of TCP connections. */
   readonly readIdleSeconds: () => number;
   /** Gets each connection of the VIPs that this director has taken over. */
-  readonly onInherited: (connection: OpenConnection) => void;
+  readonly onInheritedConnection: (connection: OpenConnection) => void;
   readonly clock: Clock;
 }
 
 /** What this director does at the moment. */
 export interface SyncRole {
   /** The shared VIPs (those that VRRP moves) that it holds. */
-  readonly held: ReadonlySet<IpAddress>;
+  readonly heldVips: ReadonlySet<IpAddress>;
   /** Whether another director holds some of the shared VIPs. */
   readonly isVrrpBackup: boolean;
   readonly rules: PacketRules | undefined;
@@ -81,8 +81,8 @@ export class SyncSession {
   readonly #tableReader: ConnectionTableReader;
   #socket: SyncSocket;
   /** Listens on the kernel's port until one datagram arrives, because that port may carry thousands per second. */
-  #sampler: SyncSocket | undefined;
-  #role: SyncRole = { held: new Set(), isVrrpBackup: false, rules: undefined };
+  #kernelPortListener: SyncSocket | undefined;
+  #role: SyncRole = { heldVips: new Set(), isVrrpBackup: false, rules: undefined };
   #lastBeatMs = Number.NEGATIVE_INFINITY;
   #isResending = false;
   /** When this director last gave up a shared VIP, on the monotonic clock. */
@@ -102,7 +102,9 @@ export class SyncSession {
   constructor(options: SyncSessionOptions) {
     this.#tableReader = new ConnectionTableReader(options.clock);
     this.#options = options;
-    options.peers.listen('connectionSync', (bytes, _from, previous) => this.#receiveMessage(bytes, previous));
+    options.peers.listen('connectionSync', (bytes, _from, previousMessage) =>
+      this.#receiveMessage(bytes, previousMessage),
+    );
     this.#socket = options.peers.joinGroup(options);
   }
 
@@ -117,13 +119,13 @@ export class SyncSession {
   /** Call it once a second. @returns why connections are not synchronized @throws LvsError */
   reconcile(role: SyncRole): LvsError | undefined {
     const { clock, device, sourceNat } = this.#options;
-    if ([...this.#role.held].some((vip) => !role.held.has(vip))) {
+    if ([...this.#role.heldVips].some((vip) => !role.heldVips.has(vip))) {
       this.#releasedMs = clock.monotonicMs();
       this.#areHandshakesDue = true;
     }
     const nowMs = clock.monotonicMs();
-    const mayHaveInherited = this.#role.isVrrpBackup || this.#role.held.size === 0;
-    if (mayHaveInherited && [...role.held].some((vip) => !this.#role.held.has(vip)))
+    const mayHaveInherited = this.#role.isVrrpBackup || this.#role.heldVips.size === 0;
+    if (mayHaveInherited && [...role.heldVips].some((vip) => !this.#role.heldVips.has(vip)))
       this.#inheritedDueMs = [nowMs, nowMs + flushMs];
     this.#role = role;
     if (!this.#isListingInherited && this.#inheritedDueMs.some((dueMs) => dueMs <= nowMs))
@@ -136,11 +138,11 @@ export class SyncSession {
     }
     // `sourceVips` are the VIPs whose SNAT state is synchronized.
     if (role.rules !== undefined && hasTrait(role.rules, 'sourceVips'))
-      void sourceNat?.collect(role.held, ({ newlyEstablished, others }) => {
+      void sourceNat?.collect(role.heldVips, ({ newlyEstablished, others }) => {
         // IPVS must know a connection before conntrack does, or the host would reset it instead of relaying it.
         this.#sendConnections(newlyEstablished.map((entry) => ({ ...entry, protocol: 'TCP' })));
         for (const entries of splitIntoChunks([...newlyEstablished, ...others], connectionsPerDatagram))
-          this.#sendEntries(entries);
+          this.#sendSnatEntries(entries);
       });
     const silenceProblem = this.#monitor.findProblem(device, sourceNat !== undefined);
     return (
@@ -153,13 +155,13 @@ export class SyncSession {
   }
 
   /** Makes IPVS look again for the real servers of these connections (ip_vs_try_bind_dest). @throws LvsError */
-  async bindConnections(connections: readonly OpenConnection[]): Promise<void> {
+  async rebindToServers(connections: readonly OpenConnection[]): Promise<void> {
     const { ownIp, peers, members } = this.#options;
     const [source = ownIp] = members.others.flatMap((ip) =>
       ipFamily(ip) === 'IPv4' ? ip : (peers.listSyncSources([ip]) ?? []),
     );
     for (const message of this.#encode(connections)) {
-      sendToOwnDaemon(message, ownIp, source);
+      sendToOwnSyncDaemon(message, ownIp, source);
       await sleep(1);
     }
   }
@@ -172,12 +174,12 @@ export class SyncSession {
 
   /** Sends the whole table again. */
   resend(): void {
-    this.#monitor.resend();
+    this.#monitor.requestTableResend();
   }
 
   close(): void {
     this.#socket.close();
-    this.#sampler?.close();
+    this.#kernelPortListener?.close();
   }
 
   /**
@@ -185,8 +187,8 @@ export class SyncSession {
    */
   #beat(): void {
     const { syncId } = this.#options;
-    const { held, isVrrpBackup } = this.#role;
-    this.#socketProblem = this.#socket.problem ?? this.#sampler?.problem;
+    const { heldVips, isVrrpBackup } = this.#role;
+    this.#socketProblem = this.#socket.problem ?? this.#kernelPortListener?.problem;
     if (this.#socket.problem !== undefined) this.#socket = this.#options.peers.joinGroup(this.#options);
     // This message skips the queue. Behind a large table, it would come so late that the others take this director for
     // a new one, and send their tables.
@@ -194,31 +196,31 @@ export class SyncSession {
       syncGroup.directorPort,
       encodeMessage({ syncId, session: this.#session, entries: [] }),
     );
-    if (held.size > 0) this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(syncId));
-    if (this.#monitor.beat(isVrrpBackup) && held.size > 0) {
+    if (heldVips.size > 0) this.#socket.send(syncGroup.kernelPort, encodeSyncMessage(syncId));
+    if (this.#monitor.beat(isVrrpBackup) && heldVips.size > 0) {
       void this.#resendTable(this.#options.readIdleSeconds());
     }
-    if (this.#sampler?.isOpen === true && this.#monitor.needsSample) return;
-    this.#sampler?.close();
-    this.#sampler = this.#monitor.needsSample ? this.#openSampler() : undefined;
+    if (this.#kernelPortListener?.isOpen === true && this.#monitor.shouldSampleKernelPort) return;
+    this.#kernelPortListener?.close();
+    this.#kernelPortListener = this.#monitor.shouldSampleKernelPort ? this.#listenOnKernelPort() : undefined;
   }
 
-  #receiveMessage(bytes: Buffer, previous: Buffer | undefined): void {
+  #receiveMessage(bytes: Buffer, previousMessage: Buffer | undefined): void {
     const message = decodeMessage(bytes);
     if (message?.syncId !== this.#options.syncId) return;
-    this.#monitor.hearDirector(!isSameSession(bytes, previous));
+    this.#monitor.hearDirector(!isSameSession(bytes, previousMessage));
     if (message.entries.length > 0) this.#replicate(message.entries);
   }
 
-  #openSampler(): SyncSocket {
+  #listenOnKernelPort(): SyncSocket {
     const { ownIp, syncId } = this.#options;
     // The sender is not checked, because the kernel sends from the interface's first address and accepts any.
-    const sampler = new SyncSocket(ownIp, syncGroup.kernelPort, (bytes) => {
+    const listener = new SyncSocket(ownIp, syncGroup.kernelPort, (bytes) => {
       if (readSyncId(bytes) !== syncId) return;
       this.#monitor.hearKernelPort();
-      sampler.close();
+      listener.close();
     });
-    return sampler;
+    return listener;
   }
 
   /**
@@ -227,10 +229,10 @@ export class SyncSession {
    */
   #replicate(entries: readonly SourceNatEntry[]): void {
     const { sourceNat, readIdleSeconds } = this.#options;
-    const { held, rules } = this.#role;
+    const { heldVips, rules } = this.#role;
     const synchronizedEntries = entries.filter(({ vip }) => rulesOfVip(rules, vip).sourceVips.length > 0);
     try {
-      sourceNat?.replicate(synchronizedEntries, held, readIdleSeconds());
+      sourceNat?.replicate(synchronizedEntries, heldVips, readIdleSeconds());
       this.#snatCopyProblem = undefined;
     } catch (error) {
       if (!isLvsError(error)) throw error;
@@ -244,7 +246,7 @@ export class SyncSession {
     const connections: OpenConnection[] = [];
     const isRelayed = createRelayedTest(this.#role.rules);
     await this.#tableReader.read((connection) => {
-      if (this.#role.held.has(connection.vip) && !isRelayed(connection)) connections.push(connection);
+      if (this.#role.heldVips.has(connection.vip) && !isRelayed(connection)) connections.push(connection);
       if (connections.length === connectionsPerDatagram) this.#sendConnections(connections.splice(0));
       return this.#socket.isOpen;
     }, idleSeconds);
@@ -252,7 +254,7 @@ export class SyncSession {
     this.#isResending = false;
     // If the IPVS table was not read to its end, the SNAT connections are sent from conntrack, which can list any
     // number of them.
-    this.#options.sourceNat?.repeatAll(this.#tableReader.problem !== undefined);
+    this.#options.sourceNat?.resendAllEntries(this.#tableReader.problem !== undefined);
   }
 
   /**
@@ -263,8 +265,9 @@ export class SyncSession {
     this.#areHandshakesDue = false;
     const isSynchronized = (span: PortSpan): boolean => {
       const vipRules = rulesOfVip(rules, span.vip);
+      // The connections of `routed` VIPs are relayed too, by a relay of their own.
       const isRelayed = subtractSpans([span], [...relayedPorts(vipRules), ...vipRules.routed]).length === 0;
-      return span.protocol === 'TCP' && !isRelayed && !this.#role.held.has(span.vip);
+      return span.protocol === 'TCP' && !isRelayed && !this.#role.heldVips.has(span.vip);
     };
     if (!rules.claims.some(isSynchronized)) return;
     this.#isSendingHandshakes = true;
@@ -295,33 +298,34 @@ export class SyncSession {
   }
 
   /**
-   * Passes each connection of the held VIPs to `onInherited`. It runs at a takeover, and again when the last of the old
+   * Passes each connection of the held VIPs to `onInheritedConnection`. It runs at a takeover, and again when the last of the old
    * master's sync has arrived.
    */
   async #listInherited(): Promise<void> {
-    const { clock, onInherited } = this.#options;
+    const { clock, onInheritedConnection } = this.#options;
     const startMs = clock.monotonicMs();
     this.#inheritedDueMs = this.#inheritedDueMs.filter((dueMs) => dueMs > startMs);
     this.#isListingInherited = true;
     await this.#tableReader.scan((entry) => {
       const connection = asOpenConnection(entry);
-      if (connection !== undefined && this.#role.held.has(connection.vip)) onInherited(connection);
+      if (connection !== undefined && this.#role.heldVips.has(connection.vip))
+        onInheritedConnection(connection);
       return clock.monotonicMs() - startMs < maxScanMs;
     });
     this.#isListingInherited = false;
   }
 
-  #sendEntries(entries: readonly SourceNatEntry[]): void {
+  #sendSnatEntries(entries: readonly SourceNatEntry[]): void {
     const message = { syncId: this.#options.syncId, session: this.#session, entries };
     this.#socket.send(syncGroup.directorPort, encodeMessage(message));
   }
 }
 
 /**
- * Returns a test for the SNAT connections that only the director that accepted them can serve, because their SNAT state
- * is not synchronized (their VIP is not in `sourceVips`). Other directors relay their packets to it. A stale copy that
- * another director sends back would reopen such a connection on the accepting director, whose drain would then wait for
- * it.
+ * Returns a test for the SNAT connections whose SNAT state is not synchronized (their VIP is not in `sourceVips`). Only
+ * the director that accepted such a connection can serve it, and the others relay its packets there. It must not be
+ * sent to them, because they could send a stale copy back. That would reopen the connection on the accepting director,
+ * whose drain would then wait for it.
  */
 function createRelayedTest(rules: PacketRules | undefined): (connection: OpenConnection) => boolean {
   const spans = rules === undefined ? [] : relayedPorts(rules);

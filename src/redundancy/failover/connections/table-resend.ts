@@ -16,15 +16,15 @@ const maxReadMs = 60_000;
 export class ConnectionTableReader {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #readTable: ReadConnectionTable;
-  readonly #readSize: () => number;
+  readonly #readBucketCount: () => number;
   #problem: { readonly error: LvsError; readonly untilMs: number } | undefined;
 
   constructor(
     clock: Pick<Clock, 'monotonicMs'>,
     readTable: ReadConnectionTable = readConnectionTable,
-    readSize = readHashBucketCount,
+    readBucketCount = readHashBucketCount,
   ) {
-    this.#readSize = readSize;
+    this.#readBucketCount = readBucketCount;
     this.#clock = clock;
     this.#readTable = readTable;
   }
@@ -41,10 +41,10 @@ export class ConnectionTableReader {
 
   /**
    * Reads the established connections, within a time limit.
-   * @param take gets each connection, and returns whether to go on
+   * @param onConnection gets each connection, and returns whether to go on
    * @param idleSeconds the IPVS timeout of TCP connections
    */
-  async read(take: (connection: OpenConnection) => boolean, idleSeconds: number): Promise<void> {
+  async read(onConnection: (connection: OpenConnection) => boolean, idleSeconds: number): Promise<void> {
     const startMs = this.#clock.monotonicMs();
     const fail = (message: string, options: { readonly cause?: unknown; readonly hint?: string }): void => {
       const error = new LvsError('LVS_SYNC_FAILED', message, options);
@@ -53,7 +53,7 @@ export class ConnectionTableReader {
     try {
       for await (const entry of this.#readEntries()) {
         const connection = asOpenConnection(entry);
-        if (connection !== undefined && !take(connection)) return;
+        if (connection !== undefined && !onConnection(connection)) return;
         if (this.#clock.monotonicMs() - startMs > maxReadMs)
           return fail(
             `The kernel did not list all connections within ${maxReadMs / 1000} s, so a new director learns some ` +
@@ -71,10 +71,13 @@ export class ConnectionTableReader {
     }
   }
 
-  /** @param take gets each entry of the kernel's list, and returns whether to go on */
-  async scan(take: (entry: ConnectionTableEntry) => boolean): Promise<void> {
+  /**
+   * Reads the entries in any state, without a time limit, and ignores errors.
+   * @param onEntry gets each entry of the kernel's list, and returns whether to go on
+   */
+  async scan(onEntry: (entry: ConnectionTableEntry) => boolean): Promise<void> {
     try {
-      for await (const entry of this.#readEntries()) if (!take(entry)) return;
+      for await (const entry of this.#readEntries()) if (!onEntry(entry)) return;
     } catch {
       // `read` reports a file that cannot be read.
     }
@@ -87,8 +90,8 @@ export class ConnectionTableReader {
   async *#readEntries(): AsyncGenerator<ConnectionTableEntry> {
     let size: number;
     do {
-      size = this.#readSize();
+      size = this.#readBucketCount();
       for await (const entries of this.#readTable()) yield* entries;
-    } while (this.#readSize() !== size);
+    } while (this.#readBucketCount() !== size);
   }
 }

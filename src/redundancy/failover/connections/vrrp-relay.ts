@@ -25,7 +25,10 @@ type RelayNetwork = Pick<
  * addresses.
  */
 export interface VrrpRing {
-  /** The other directors. */
+  /**
+   * The other directors. In each entry, `vip` is the director's own address, and `device` the interface that leads to
+   * it.
+   */
   readonly neighbours: readonly VipBinding[];
   readonly ownIp: IpAddress;
   /** The interfaces of the shared VIPs. */
@@ -40,7 +43,8 @@ const replyTimeoutMs = 4000;
 /**
  * Lets directors relay SNAT (`sourceNAT`) connections to each other, so that they survive a planned failover (see
  * `host-network/rules/vrrp-relay-rules.ts`). The rules are in place before a VIP moves, and need no process. This class
- * only learns the other directors' MAC addresses and which of them is down, so that its clients get an error at once.
+ * only learns the other directors' MAC addresses, and which directors are down. The clients of a dead director then get
+ * an error at once.
  */
 export class VrrpRelay {
   /**
@@ -70,7 +74,7 @@ export class VrrpRelay {
   #hasProbeResult = false;
   #routesCheckedMs = Number.NEGATIVE_INFINITY;
   /** Why the kernel rejected the relay rules. */
-  #rejection: LvsError | undefined;
+  #kernelError: LvsError | undefined;
 
   constructor(hostNetwork: RelayNetwork, iptables: PacketRulesAccess) {
     this.#hostNetwork = hostNetwork;
@@ -78,11 +82,11 @@ export class VrrpRelay {
   }
 
   get isInUse(): boolean {
-    return this.#relayPath !== undefined && this.#rejection === undefined;
+    return this.#relayPath !== undefined && this.#kernelError === undefined;
   }
 
   /** Whether any port is relayed. */
-  get hasPorts(): boolean {
+  get hasRelayedPorts(): boolean {
     return (
       this.#rulesWithRelay !== undefined && normalizePacketRules(this.#rulesWithRelay).passing !== undefined
     );
@@ -94,7 +98,7 @@ export class VrrpRelay {
   }
 
   get problem(): LvsError | undefined {
-    return this.#rejection;
+    return this.#kernelError;
   }
 
   observePacketRules(options: { readonly isFull: boolean } | undefined): PacketRules | undefined {
@@ -120,7 +124,7 @@ export class VrrpRelay {
       // This kernel may lack a match that only the relay rules need, and the other rules matter more.
       await this.#commit(rules);
       // The failure may also have been caused by another program, so the full set is tried once more.
-      this.#rejection = await this.#tryWithRelay(rulesWithRelay);
+      this.#kernelError = await this.#tryWithRelay(rulesWithRelay);
     }
   }
 
@@ -133,7 +137,7 @@ export class VrrpRelay {
   async #tryWithRelay(rulesWithRelay: PacketRules): Promise<LvsError | undefined> {
     try {
       // The routes come first, because marked packets need them as soon as the rules exist.
-      this.#keepRoutes(rulesWithRelay);
+      this.#syncRoutes(rulesWithRelay);
       await this.#commit(rulesWithRelay);
       return undefined;
     } catch (error) {
@@ -148,7 +152,7 @@ export class VrrpRelay {
    * @throws LvsError
    */
   reconcile({ neighbours, ownIp, devices }: VrrpRing, hasRoleChanged: boolean, nowMs: number): void {
-    if (this.#rules === undefined || this.#rejection !== undefined) return;
+    if (this.#rules === undefined || this.#kernelError !== undefined) return;
     const hasReplyTimePassed = nowMs - this.#probedMs >= replyTimeoutMs;
     const isFirstResult = hasReplyTimePassed && !this.#hasProbeResult && Number.isFinite(this.#probedMs);
     this.#hasProbeResult ||= isFirstResult;
@@ -159,9 +163,9 @@ export class VrrpRelay {
     }
     if (hasChanged || nowMs - this.#routesCheckedMs >= routeCheckMs) {
       this.#routesCheckedMs = nowMs;
-      this.#keepRoutes(this.#withVrrpRelay(this.#rules));
+      this.#syncRoutes(this.#withVrrpRelay(this.#rules));
     }
-    this.#keepRules();
+    this.#repairRules();
   }
 
   /**
@@ -177,7 +181,7 @@ export class VrrpRelay {
     this.#readReplies(neighbours, ownIp, devices);
     this.#hasProbeResult = true;
     this.#hasLostDirector = this.#replyingCount < Math.max(1, before);
-    this.#keepRoutes(this.#withVrrpRelay(this.#rules));
+    this.#syncRoutes(this.#withVrrpRelay(this.#rules));
   }
 
   /**
@@ -197,7 +201,7 @@ export class VrrpRelay {
   end(): void {
     if (this.#relayPath === undefined || this.#writes.isBusy) return;
     this.#relayPath = undefined;
-    this.#keepRules();
+    this.#repairRules();
     this.#hostNetwork.keepVrrpRelayRoutes(undefined);
   }
 
@@ -232,7 +236,7 @@ export class VrrpRelay {
     return true;
   }
 
-  #keepRoutes(rulesWithRelay: PacketRules): void {
+  #syncRoutes(rulesWithRelay: PacketRules): void {
     // `passing` is undefined if no service has connections to relay.
     const { passing } = normalizePacketRules(rulesWithRelay);
     this.#hostNetwork.keepVrrpRelayRoutes(
@@ -251,7 +255,7 @@ export class VrrpRelay {
   }
 
   /** Repairs the relay rules. The director compares all other rules itself. */
-  #keepRules(): void {
+  #repairRules(): void {
     const rules = this.#rules;
     if (rules === undefined) return;
     const desired = this.#withVrrpRelay(rules);
@@ -260,7 +264,7 @@ export class VrrpRelay {
   }
 
   #withVrrpRelay(rules: PacketRules): PacketRules {
-    const relayPath = this.#rejection === undefined ? this.#relayPath : undefined;
+    const relayPath = this.#kernelError === undefined ? this.#relayPath : undefined;
     return relayPath === undefined
       ? rules
       : withHostWideRules(rules, { passing: { ...relayPath, pendingVips: this.pendingVips } });

@@ -26,7 +26,8 @@ export interface ServiceAvailability {
 export interface CandidacyFacts {
   /**
    * Whether the director is fit to hold VIPs: it has current objects, is not drained or otherwise unfit (as when
-   * isolated), and takes part in the election. `serves` in the result is about its real servers instead.
+   * isolated), and takes part in the election. This differs from `serves` in the result of `assess`, which says whether
+   * its real servers work for any client.
    */
   readonly canServe: boolean;
   readonly isDrained: boolean;
@@ -134,6 +135,8 @@ export class Candidacy {
       canServe = false,
       failingScripts = [],
     } = this.#facts ?? {};
+    // With `Late`, a fault counts after a delay, and stops counting at once. With `Early`, it counts at once, and for a
+    // while after its end.
     const timing = isMaster && this.hasContact ? 'Late' : 'Early';
     const isLost = ({ name }: ServiceAvailability): boolean => this.#lostServices.has(name, timing);
     const isServed = (service: ServiceAvailability): boolean => !isLost(service) || service.hasFallback;
@@ -154,8 +157,8 @@ export class Candidacy {
     // moment and a backup too low, so that no VIP moves.
     const penaltyTiming = isMaster ? 'Early' : 'Late';
     return {
-      lost: services.filter(isLost).length,
-      untested:
+      lostServices: services.filter(isLost).length,
+      untestedServices:
         timing === 'Late'
           ? 0
           : services.filter((service) => !isLost(service) && this.#isUntested(service)).length,

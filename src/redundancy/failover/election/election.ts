@@ -12,20 +12,25 @@ import type { HostNetwork, VipBinding } from '#host-network';
 import { ReportExchange, type Peers } from '#peers';
 import { isInPool, type VrrpGroup } from '../keepalived/address-groups.ts';
 import { Candidacy, type InstanceHealth, type CandidacyFacts, type InstanceScope } from './candidacy.ts';
-import { NetworkPreference, type DistantPeer, type Candidate } from './network-preference.ts';
+import { NetworkPreference, type PeerWithoutSubnet, type Candidate } from './network-preference.ts';
 import { PriorityExchange, type PriorityReport } from './priority-exchange.ts';
 import { readPeers, type AddressOnDevice } from '../keepalived/keepalived-configuration.ts';
 import {
-  computeHealth,
+  computeFaultPoints,
   faultWeight,
   rankDirector,
   sumScriptWeights,
   type DirectorState,
   type UnfitReason,
-  type Rank,
+  type VrrpRank,
 } from '../keepalived/priority.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
-import { isMasterOf, listAddresses, toBinding, type InstanceAddresses } from '../vrrp/vrrp-instances.ts';
+import {
+  isMasterOf,
+  listInstanceAddresses,
+  toBinding,
+  type InstanceAddresses,
+} from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 
 /** What the director tells `Election` about itself each second. */
@@ -67,7 +72,7 @@ export interface ElectionState {
    */
   readonly vipsOutsideSubnets?: readonly IpAddress[];
   /** The other directors that may get VIPs although they lack the subnet, which this director has. @default none */
-  readonly distantPeers?: readonly DistantPeer[];
+  readonly distantPeers?: readonly PeerWithoutSubnet[];
 }
 
 /** This director's state in one VRRP instance, from which its priority there is computed. */
@@ -88,11 +93,11 @@ interface InstanceState extends InstanceAddresses, Candidate {
 const preferredNodeRank = 256;
 
 /** keepalived needs this long to start or reload, even on a busy host. */
-const startMs = 1500;
+const keepalivedStartMs = 1500;
 /** The pause between probes of the other directors. The kernel needs three seconds to give up on a neighbour. */
-const probeMs = 4000;
+const probeIntervalMs = 4000;
 /** How often the master checks for other directors, which is expensive with thousands of neighbours. */
-const peerCheckMs = 15_000;
+const peerCheckIntervalMs = 15_000;
 
 const toIpSet = (addresses: readonly AddressOnDevice[]) => new Set(addresses.map(({ ip }) => ip));
 
@@ -136,7 +141,7 @@ export class Election {
   /** The VRRP instances at the last `observeGroups`, each with its VIPs and whether this director is its master. */
   groups: readonly VrrpGroup[] = [];
   /**
-   * Why this director has its priority, such as "drained", as of the last `writeWeights`. With several instances, it is
+   * Why this director has its priority, such as "drained", as of the last `writePriorityWeights`. With several instances, it is
    * the reason for the lowest priority.
    */
   rankReason: string | undefined;
@@ -166,11 +171,11 @@ export class Election {
   get gatewayBindings(): readonly VipBinding[] {
     const { policy } = this.#router;
     if (!this.isMaster || policy.configuration.gatewayAddresses.length === 0) return [];
-    return this.#router.observeHeld().filter(({ vip }) => policy.isGatewayAddress(vip));
+    return this.#router.observeHeldAddresses().filter(({ vip }) => policy.isGatewayAddress(vip));
   }
 
   /** Whether this is a shared address of which this director is not the master. */
-  isElsewhere(vip: IpAddress): boolean {
+  isHeldElsewhere(vip: IpAddress): boolean {
     // A service that intercepts whole networks has no VIP. Its clients may use any shared address as their gateway, so
     // it is elsewhere only if this director holds none.
     if (isPlaceholderVip(vip)) return this.groups.length > 0 && !this.isMaster;
@@ -189,24 +194,26 @@ export class Election {
 
   /** Whether the election has been undecided for too long, which means that keepalived does not listen for adverts. */
   get isOverdue(): boolean {
+    // The status treats the reason `Electing` as harmless for this many seconds.
     const limitMs = Math.max(harmlessReasons.Electing.seconds * 1000, 2 * this.#electionMs);
     return this.#clock.monotonicMs() - (this.#undecidedSinceMs ?? Infinity) >= limitMs;
   }
 
   /** The time after which a keepalived that starts and hears no adverts is master. */
   get #electionMs(): number {
-    return startMs + 4 * this.#router.policy.configuration.advertMilliseconds;
+    return keepalivedStartMs + 4 * this.#router.policy.configuration.advertMilliseconds;
   }
 
   /**
-   * Updates the director's health and its wait to join instances. Call it once a second, after keepalived is
-   * configured.
+   * Updates the director's health, and its wait before it joins a VRRP instance. Call it once a second, after
+   * keepalived is configured.
    * @param hasHeartbeat whether the director renews the file that tells keepalived that it can serve
    */
   observe(facts: ElectionFacts, hasHeartbeat: boolean): ElectionState {
     const nowMs = this.#clock.monotonicMs();
     const { instances, peers, joinGuard, keepalived, policy } = this.#router;
     const electionMs = this.#electionMs;
+    // Whether another director or a client has been heard.
     const hasContact =
       this.#candidacy.hasContact || facts.hasClients || facts.hasConnections || this.#hearsPeer(nowMs);
     const deadVrrpDevice = [peers.vrrpInterface?.device].find(
@@ -225,8 +232,8 @@ export class Election {
     );
     const isMaster = this.#observeMasters();
     for (const instance of instances) {
-      // `joinGuard` keeps VIPs out of keepalived's configuration while their holder may not send adverts to this host
-      // yet.
+      // `joinGuard` keeps VIPs out of keepalived's configuration while the director that holds them may not be sending
+      // its adverts to this host yet.
       const role = isMaster(instance.virtualRouterId) ? 'Master' : 'Backup';
       joinGuard.reconcile(
         instance,
@@ -241,7 +248,9 @@ export class Election {
     const vipsOutsideSubnets = instances.flatMap((instance) =>
       this.#networkPreference.listVipsOutsideSubnets(instance),
     );
-    const distantPeers = instances.flatMap((instance) => this.#networkPreference.listDistantPeers(instance));
+    const distantPeers = instances.flatMap((instance) =>
+      this.#networkPreference.listPeersWithoutSubnet(instance),
+    );
     return {
       ...(vipsOutsideSubnets.length > 0 && { vipsOutsideSubnets }),
       ...(distantPeers.length > 0 && { distantPeers }),
@@ -261,11 +270,11 @@ export class Election {
    * @returns whether this director has gained or lost VIPs
    */
   observeGroups(): boolean {
-    const { instances, configured } = this.#router;
+    const { instances, configuredInstances } = this.#router;
     const hostAddresses = instances.length === 0 ? [] : this.#hostNetwork.observeAddresses();
     const before = this.groups;
     this.groups = instances.map(({ virtualRouterId, addresses }) => {
-      const configuredAddresses = listAddresses(configured, virtualRouterId);
+      const configuredAddresses = listInstanceAddresses(configuredInstances, virtualRouterId);
       const isMaster = configuredAddresses.length > 0 && isMasterOf(virtualRouterId, hostAddresses);
       const ips = (isMaster ? configuredAddresses : addresses).map(({ ip }) => ip);
       return {
@@ -280,7 +289,8 @@ export class Election {
   /** Whether this director is a master and reaches no peer, according to the kernel's neighbour table. */
   observeIsAlone(nowMs: number): boolean {
     if (!this.isMaster) this.#lastPeerCheck = { isAlone: false, checkedMs: nowMs };
-    else if (nowMs - this.#lastPeerCheck.checkedMs >= peerCheckMs) {
+    else if (nowMs - this.#lastPeerCheck.checkedMs >= peerCheckIntervalMs) {
+      // `neighbours` are the other directors.
       const { peers, neighbours } = this.#router;
       const isAlone =
         peers.vrrpInterface !== undefined && this.#hostNetwork.listProbeReplies(neighbours).size === 0;
@@ -304,7 +314,7 @@ export class Election {
     const masterIds = new Set(
       this.groups.flatMap((group) => (group.isMaster ? [group.virtualRouterId] : [])),
     );
-    return listAddresses(
+    return listInstanceAddresses(
       this.#router.instances.filter(({ virtualRouterId }) => !masterIds.has(virtualRouterId)),
     )
       .filter(({ ip, device }) => this.#vips.has(ip) && !deadDevices.has(device))
@@ -315,7 +325,7 @@ export class Election {
    * Sets the priority in each instance, by writing the weight that keepalived adds to its base priority.
    * @throws LvsError LVS_FAILOVER_UNAVAILABLE
    */
-  writeWeights(facts: ElectionFacts): undefined {
+  writePriorityWeights(facts: ElectionFacts): undefined {
     const { instances, keepalived } = this.#router;
     const isMaster = this.#observeMasters();
     const states = instances.map((instance) => this.#assessInstance(instance, isMaster, facts));
@@ -323,7 +333,7 @@ export class Election {
     const subnets = uplinks.flatMap((uplink) => uplink.subnets);
     const subnetsWithLink = uplinks.flatMap((uplink) => (facts.hasLink(uplink.name) ? uplink.subnets : []));
     this.#networkPreference.publish(states, subnets, subnetsWithLink);
-    let lowest: Rank | undefined;
+    let lowest: VrrpRank | undefined;
     for (const state of states) {
       const rank = this.#rank(state, facts);
       if (rank.priority < (lowest?.priority ?? Infinity)) lowest = rank;
@@ -343,35 +353,36 @@ export class Election {
     facts: ElectionFacts,
   ): InstanceState {
     const { virtualRouterId, addresses, preference } = instance;
-    const covers = this.#coverageOf(instance);
+    const coversVip = this.#makeVipFilter(instance);
     // `configured` has the instances as keepalived's configuration lists them. This director must not win an instance
     // while some of its addresses are missing there.
     const isJoining =
-      listAddresses(this.#router.configured, virtualRouterId).length < Math.max(1, addresses.length);
+      listInstanceAddresses(this.#router.configuredInstances, virtualRouterId).length <
+      Math.max(1, addresses.length);
     const isFaulty = this.#isInFaultState(instance, facts);
     const exclusion = isFaulty ? 'Fault' : isJoining ? 'Joining' : undefined;
-    const isAble = facts.canServe && this.#listeningSinceMs !== undefined;
+    const canCompete = facts.canServe && this.#listeningSinceMs !== undefined;
     const scriptWeight = sumScriptWeights(
-      (facts.weightedScripts ?? []).filter(({ vip }) => vip === undefined || covers(vip)),
+      (facts.weightedScripts ?? []).filter(({ vip }) => vip === undefined || coversVip(vip)),
     );
     const priority =
       preference === undefined ? 0 : Math.max(1, Math.min(254, preference.priority + scriptWeight));
     const isExcluded = isFaulty || this.#cordon === 'Own';
     const priorityReport = preference && {
       virtualRouterId: preference.virtualRouterId,
-      priority: isAble && !isExcluded ? priority : 0,
+      priority: canCompete && !isExcluded ? priority : 0,
       isMaster: isMasterIn(preference.virtualRouterId),
       weight: isExcluded ? faultWeight : scriptWeight,
     };
     const isMaster = isMasterIn(virtualRouterId);
     const vrrpDevice = this.#router.peers.vrrpInterface?.device;
     const vipsByLink = this.#caches.memo(groupByLink, addresses, { vrrpDevice });
-    const fitness = this.#candidacy.assess(isMaster, { covers, vipsByLink });
+    const fitness = this.#candidacy.assess(isMaster, { covers: coversVip, vipsByLink });
     const rank = {
-      health: computeHealth(fitness),
-      configured: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
+      health: computeFaultPoints(fitness),
+      configuredPriority: priority + (this.#isOnPreferredNode(instance) ? preferredNodeRank : 0),
     };
-    const isCandidate = isAble && exclusion === undefined;
+    const isCandidate = canCompete && exclusion === undefined;
     return {
       ...instance,
       isMaster,
@@ -382,7 +393,7 @@ export class Election {
     };
   }
 
-  #rank(state: InstanceState, { unfitReason }: ElectionFacts): Rank {
+  #rank(state: InstanceState, { unfitReason }: ElectionFacts): VrrpRank {
     const { isMaster, isPreferred = false, exclusion, priorityReport, fitness } = state;
     const hasBestPriority =
       priorityReport !== undefined &&
@@ -406,8 +417,8 @@ export class Election {
   }
 
   /**
-   * Whether a pool's `preferredNodes` selects this director. A pool with `spread` prefers a director for each VIP too,
-   * but the user has not chosen it, so that does not count.
+   * Whether a pool's `preferredNodes` selects this director. A pool with `spread` also sets `isPreferred`, for one
+   * director per VIP, but that does not count, because the user has not chosen the director.
    */
   #isOnPreferredNode({ isPreferred = false, addresses }: InstanceAddresses): boolean {
     return (
@@ -421,7 +432,7 @@ export class Election {
   }
 
   /** Returns a test for whether the services of a VIP count for this director's health in the instance. */
-  #coverageOf({ addresses }: InstanceAddresses): (vip: IpAddress) => boolean {
+  #makeVipFilter({ addresses }: InstanceAddresses): (vip: IpAddress) => boolean {
     const ips = this.#caches.memo(toIpSet, addresses, {});
     // An instance with only gateway addresses carries the responses of routed services, so every VIP counts in it.
     return addresses.some(({ ip }) => this.#vips.has(ip))
@@ -434,7 +445,7 @@ export class Election {
    */
   #isInFaultState(instance: InstanceAddresses, { failingScripts = [] }: ElectionFacts): boolean {
     return failingScripts.some(
-      ({ vip, weight }) => weight === 0 && (vip === undefined || this.#coverageOf(instance)(vip)),
+      ({ vip, weight }) => weight === 0 && (vip === undefined || this.#makeVipFilter(instance)(vip)),
     );
   }
 
@@ -451,7 +462,7 @@ export class Election {
     // The peers come from keepalived's configuration, because that is available before the cluster has been read.
     const neighbours = readPeers(this.#router.keepalived.configuration ?? '').map(toBinding);
     if (this.#hostNetwork.listProbeReplies(neighbours).size > 0) return true;
-    if (nowMs - this.#probedMs >= probeMs) {
+    if (nowMs - this.#probedMs >= probeIntervalMs) {
       this.#probedMs = nowMs;
       this.#hostNetwork.probeNeighbours(neighbours);
     }
@@ -463,11 +474,11 @@ export class Election {
     const vipsOnRestoredLinks = new Set(
       this.#unreachable.filter(({ device }) => hasLink(device)).map(({ ip }) => ip),
     );
-    const instanceAddresses = listAddresses(this.#router.instances);
+    const instanceAddresses = listInstanceAddresses(this.#router.instances);
     this.#unreachable = instanceAddresses.filter(({ device }) => !hasLink(device));
     if (vipsOnRestoredLinks.size > 0)
       this.#hostNetwork.announceVips(
-        this.#router.observeHeld().filter(({ vip }) => vipsOnRestoredLinks.has(vip)),
+        this.#router.observeHeldAddresses().filter(({ vip }) => vipsOnRestoredLinks.has(vip)),
       );
   }
 }

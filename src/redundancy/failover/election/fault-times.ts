@@ -9,8 +9,8 @@ interface Fault {
 }
 
 /**
- * Remembers when faults began and ended, so that they can be counted late or early. A VRRP master counts late and a
- * backup early, so a fault that hits both moves no VIP, whichever notices it first.
+ * Remembers when faults began and ended. A VRRP master counts its own fault only after a delay (`Late`), and a backup
+ * counts its own at once and for longer (`Early`). So a fault that hits both moves no VIP, whichever notices it first.
  */
 export class FaultTimes {
   #faults = new Map<string, Fault>();

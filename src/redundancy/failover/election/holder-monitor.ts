@@ -63,13 +63,13 @@ export class HolderMonitor {
 
   /**
    * Evaluates the last probes and sends the next. Call it once a second.
-   * @param claimed the addresses that other hosts have announced or replied for since the last call
+   * @param heardVips the addresses that other hosts have announced or replied for since the last call
    */
-  probeRound(claimed: Iterable<IpAddress>, nowMs: number): void {
-    for (const vip of claimed) this.#noteHeld(vip, nowMs);
+  runProbeRound(heardVips: Iterable<IpAddress>, nowMs: number): void {
+    for (const vip of heardVips) this.#noteHeld(vip, nowMs);
     if (nowMs - this.#probedMs < replyTimeoutMs) return;
     this.#probedMs = nowMs;
-    for (const { vip } of this.#hostNetwork.listProbeReplies(listWithMisses(this.#pending)).keys())
+    for (const { vip } of this.#hostNetwork.listProbeReplies(listBindingsWithMisses(this.#pending)).keys())
       this.#noteHeld(vip, nowMs);
     for (const watched of this.#pending)
       watched.dueMs =
@@ -84,7 +84,7 @@ export class HolderMonitor {
     // neighbour table. Some switches drop it, so after a miss the kernel resolves the VIP in the ordinary way.
     const withoutMisses = due.flatMap(({ binding, misses }) => (misses === 0 ? [binding] : []));
     if (withoutMisses.length > 0) this.#hostNetwork.probeDuplicates(withoutMisses);
-    if (withoutMisses.length < due.length) this.#hostNetwork.probeForVips(listWithMisses(due));
+    if (withoutMisses.length < due.length) this.#hostNetwork.probeForVips(listBindingsWithMisses(due));
   }
 
   #noteHeld(vip: IpAddress, nowMs: number): void {
@@ -96,6 +96,6 @@ export class HolderMonitor {
   }
 }
 
-function listWithMisses(watched: Iterable<WatchedVip>): readonly VipBinding[] {
+function listBindingsWithMisses(watched: Iterable<WatchedVip>): readonly VipBinding[] {
   return [...watched].flatMap(({ binding, misses }) => (misses > 0 ? [binding] : []));
 }

@@ -23,10 +23,10 @@ import type { AddressOnDevice } from '../keepalived/keepalived-configuration.ts'
  * is better.
  */
 export interface CandidateRank {
-  /** 0 without faults, and otherwise the negative points that its faults add to the VRRP priority (`computeHealth`). */
+  /** 0 without faults, and otherwise the negative points that its faults add to the VRRP priority (`computeFaultPoints`). */
   readonly health: number;
   /** The priority that the user has configured, plus a bonus on a preferred node. */
-  readonly configured: number;
+  readonly configuredPriority: number;
 }
 
 /** This director as a candidate in one VRRP instance. */
@@ -46,7 +46,7 @@ export interface Candidate {
 type ReportList = 'subnets' | 'lacks' | 'ranks';
 
 /** Another director that may get VIPs, although it has no address in their subnet. */
-export interface DistantPeer {
+export interface PeerWithoutSubnet {
   readonly director: IpAddress;
   readonly vips: readonly IpAddress[];
 }
@@ -54,7 +54,7 @@ export interface DistantPeer {
 /** What another director has reported for one VRRP instance. */
 interface PeerReport {
   readonly director: IpAddress;
-  /** The subnets that other directors have reported, and in which it has no address. */
+  /** The subnets that other directors have reported, and in which the sender of this report has no address. */
   readonly lacks: readonly Cidr[];
   /** Its subnets that contain VIPs of the instance, each with one of those VIPs. */
   readonly subnets: readonly { readonly cidr: Cidr; readonly vip: IpAddress }[];
@@ -73,8 +73,9 @@ export class NetworkPreference {
   /**
    * Reports this director's subnets and ranks to the others. Call it once a second.
    *
-   * A subnet without a link is left out of the report, but this director does not give way because of it. keepalived
-   * already lowers the priority for the link, and the others may have lost theirs too since their last report.
+   * A subnet whose uplink has no link is left out of the report. This director still counts that subnet as its own when
+   * it compares itself with the others. keepalived already lowers the priority for the lost link, and the others may
+   * have lost their links too since their last report.
    * @param subnets the subnets of this director's uplinks
    * @param subnetsWithLink those whose uplink has a link
    */
@@ -92,7 +93,7 @@ export class NetworkPreference {
           .flatMap(({ cidr, vip }) => (this.#hasSubnetOf(vip) ? [] : `${id} ${formatCidr(cidr)}`)),
       ),
       ranks: candidates.flatMap(({ virtualRouterId: id, rank }) =>
-        rank === undefined ? [] : `${id} ${rank.health} ${rank.configured}`,
+        rank === undefined ? [] : `${id} ${rank.health} ${rank.configuredPriority}`,
       ),
     });
   }
@@ -107,7 +108,7 @@ export class NetworkPreference {
         ownRank !== undefined &&
         rank !== undefined &&
         rank.health >= ownRank.health &&
-        rank.configured >= ownRank.configured &&
+        rank.configuredPriority >= ownRank.configuredPriority &&
         subnets.some(({ vip }) => !this.#hasSubnetOf(vip)) &&
         this.#splitBySubnet(addresses).inside.every(({ vip }) =>
           subnets.some(({ cidr }) => isInCidr(vip, cidr)),
@@ -124,7 +125,10 @@ export class NetworkPreference {
   }
 
   /** Lists the other directors that lack the subnet of addresses which are in a subnet of this one. */
-  listDistantPeers({ virtualRouterId, addresses }: Omit<Candidate, 'rank'>): readonly DistantPeer[] {
+  listPeersWithoutSubnet({
+    virtualRouterId,
+    addresses,
+  }: Omit<Candidate, 'rank'>): readonly PeerWithoutSubnet[] {
     return this.#listPeers(virtualRouterId).flatMap(({ director, lacks }) => {
       if (lacks.length === 0) return [];
       const vips = addresses
@@ -143,18 +147,18 @@ export class NetworkPreference {
   }
 
   #listPeers(virtualRouterId: number): readonly PeerReport[] {
-    const select = (lines: readonly string[] = []) =>
+    const selectInstanceLines = (lines: readonly string[] = []) =>
       lines.map((line) => line.split(' ')).filter(([id]) => id === String(virtualRouterId));
     return [...(this.#exchange?.read() ?? [])].map(([director, { subnets, lacks, ranks }]) => ({
       director,
-      lacks: select(lacks).flatMap(([, network = '']) => tryParseCidr(network) ?? []),
-      subnets: select(subnets).flatMap(([, network = '', address = '']) => {
+      lacks: selectInstanceLines(lacks).flatMap(([, network = '']) => tryParseCidr(network) ?? []),
+      subnets: selectInstanceLines(subnets).flatMap(([, network = '', address = '']) => {
         const [cidr, vip] = [tryParseCidr(network), tryParseIpAddress(address)];
         return cidr === undefined || vip === undefined ? [] : { cidr, vip };
       }),
-      rank: select(ranks).map(([, health, configured]) => ({
+      rank: selectInstanceLines(ranks).map(([, health, configuredPriority]) => ({
         health: Number(health),
-        configured: Number(configured),
+        configuredPriority: Number(configuredPriority),
       }))[0],
     }));
   }

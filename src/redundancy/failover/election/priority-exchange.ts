@@ -21,10 +21,10 @@ const magic = Buffer.from(`${messageTags.priorities}\u0001`, 'latin1');
 const reportBytes = 3;
 
 export class PriorityExchange {
-  readonly #peers: Pick<Peers, 'heard' | 'send'> | undefined;
+  readonly #peers: Pick<Peers, 'lastMessagesOf' | 'send'> | undefined;
   #sent: { readonly bytes: Buffer; readonly atMs: number } | undefined;
 
-  constructor(peers: Pick<Peers, 'heard' | 'send'> | undefined) {
+  constructor(peers: Pick<Peers, 'lastMessagesOf' | 'send'> | undefined) {
     this.#peers = peers;
   }
 
@@ -48,7 +48,7 @@ export class PriorityExchange {
    * sends no reports, the current VRRP role stands.
    */
   isWinning({ virtualRouterId, priority, isMaster }: PriorityReport): boolean {
-    const others = [...(this.#peers?.heard('priorities').values() ?? [])]
+    const others = [...(this.#peers?.lastMessagesOf('priorities').values() ?? [])]
       .flatMap(decodeReports)
       .filter((other) => other.virtualRouterId === virtualRouterId);
     if (isMaster) return others.every((other) => other.isMaster || other.priority <= priority);

@@ -1,7 +1,7 @@
 import { routedElectionVrid } from '#api';
 import type { IpAddress } from '#base';
 import type { ObservedAddress } from '#host-network';
-import { lifetimeSeconds } from '../addresses/address-lifetimes.ts';
+import { vipLifetimeSeconds } from '../addresses/address-lifetimes.ts';
 import { RoutedAddresses } from '../addresses/routed-addresses.ts';
 import { isMasterOf } from '../vrrp/vrrp-instances.ts';
 import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
@@ -10,8 +10,9 @@ import type { RouterOptions, VrrpRouter } from '../vrrp/vrrp-router.ts';
 const electionMs = 5000;
 
 /**
- * Follows the election of the routed master. Every director announces the routed VIPs by BGP, and may withdraw them
- * when it is unfit. The routed master is the one director that never does, so that some director always serves them.
+ * Follows the VRRP election of the *routed master*. Every director announces the routed VIPs by BGP, and may withdraw
+ * them when it is unfit. The routed master is the one director that never withdraws them, so that some director always
+ * serves them.
  */
 export class RoutedElection {
   readonly #router: VrrpRouter;
@@ -20,7 +21,7 @@ export class RoutedElection {
 
   constructor(router: VrrpRouter, { hostNetwork }: RouterOptions) {
     this.#router = router;
-    this.addresses = new RoutedAddresses(hostNetwork, router.keepalived.commandFiles, lifetimeSeconds);
+    this.addresses = new RoutedAddresses(hostNetwork, router.keepalived.commandFiles, vipLifetimeSeconds);
   }
 
   /** Whether another director has been the routed master for longer than this one would need to be elected. */
@@ -44,7 +45,7 @@ export class RoutedElection {
    */
   prepare(vips: readonly IpAddress[] | undefined): void {
     const didElect = this.#router.electsRoutedMaster;
-    this.#router.setRouted(vips !== undefined);
+    this.#router.setHasRoutedVips(vips !== undefined);
     const elects = this.#router.electsRoutedMaster;
     // When the election ends, the commands are emptied. keepalived runs them once more as it stops the instance, and
     // would otherwise restore the last routed VIPs.

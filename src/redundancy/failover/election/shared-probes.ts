@@ -4,7 +4,7 @@ import type { Election } from './election.ts';
 import { HolderMonitor } from './holder-monitor.ts';
 import { SplitBrainDetector } from './split-brain-detector.ts';
 import type { SharedVips } from '../addresses/shared-vips.ts';
-import { listAddresses } from '../vrrp/vrrp-instances.ts';
+import { listInstanceAddresses } from '../vrrp/vrrp-instances.ts';
 import type { VrrpRouter } from '../vrrp/vrrp-router.ts';
 
 type ProbingNetwork = Pick<
@@ -35,12 +35,12 @@ interface ProbeOptions {
 export class SharedVipProbes implements ProbingNetwork {
   readonly #options: ProbeOptions;
   readonly #splitBrain: SplitBrainDetector;
-  readonly holders: HolderMonitor;
+  readonly holderMonitor: HolderMonitor;
 
   constructor(options: ProbeOptions) {
     this.#options = options;
     this.#splitBrain = new SplitBrainDetector(options.hostNetwork);
-    this.holders = new HolderMonitor(options.hostNetwork);
+    this.holderMonitor = new HolderMonitor(options.hostNetwork);
   }
 
   /**
@@ -58,7 +58,7 @@ export class SharedVipProbes implements ProbingNetwork {
   listProbeReplies(bindings: readonly VipBinding[]): ReadonlyMap<VipBinding, string> {
     const holders = this.#options.hostNetwork.listProbeReplies(bindings);
     if (holders.size === 0) return holders;
-    const recognize = this.#recognizeDirectors();
+    const recognize = this.#createHolderClassifier();
     const foreign = new Map<VipBinding, string>();
     for (const [binding, holder] of holders) {
       if (recognize([binding.vip, holder], binding.device) === 'Foreign') foreign.set(binding, holder);
@@ -71,7 +71,7 @@ export class SharedVipProbes implements ProbingNetwork {
   /** VIPs on another director are not probed, because their master would reply. */
   probeDuplicates(bindings: readonly VipBinding[]): void {
     this.#options.hostNetwork.probeDuplicates(
-      bindings.filter(({ vip }) => !this.#options.election.isElsewhere(vip)),
+      bindings.filter(({ vip }) => !this.#options.election.isHeldElsewhere(vip)),
     );
   }
 
@@ -84,13 +84,13 @@ export class SharedVipProbes implements ProbingNetwork {
     const { router, vips, election, hostNetwork, clock } = this.#options;
     const { handover, policy } = router;
     // Conflicts over a VIP on another director are that director's concern.
-    const isHeldHere = (ip: IpAddress): boolean => isOwnVip(ip) && !election.isElsewhere(ip);
+    const isHeldHere = (ip: IpAddress): boolean => isOwnVip(ip) && !election.isHeldElsewhere(ip);
     const isWatched = (ip: IpAddress): boolean =>
       isHeldHere(ip) || (election.isMaster && policy.isGatewayAddress(ip));
     const claims = hostNetwork.receiveAddressAnnouncements(
-      (ip) => this.holders.has(ip) || isWatched(ip) || handover.has(ip),
+      (ip) => this.holderMonitor.has(ip) || isWatched(ip) || handover.has(ip),
     );
-    this.holders.probeRound(claims.keys(), clock.monotonicMs());
+    this.holderMonitor.runProbeRound(claims.keys(), clock.monotonicMs());
     // During a handover to keepalived, this host keeps a copy of the VIP on `lo`. A claim shows that another director
     // has been elected for the VIP, so the copy can go.
     handover.end(handover.bindings.filter(({ vip }) => claims.has(vip) && vips.has(vip)));
@@ -107,7 +107,7 @@ export class SharedVipProbes implements ProbingNetwork {
   /** Passes the claims that may be a director's to the `SplitBrainDetector`. @returns those of foreign hosts */
   #findForeign(claims: readonly AddressClaim[]): readonly AddressClaim[] {
     const { clock, hasProxyArp } = this.#options;
-    const recognize = claims.length === 0 ? undefined : this.#recognizeDirectors();
+    const recognize = claims.length === 0 ? undefined : this.#createHolderClassifier();
     // With proxy ARP, a router replies to the split brain probe too, and such a reply is ignored.
     const classified = claims
       .map((claim) => ({ vip: claim[0], hardwareAddress: claim[1], holder: recognize?.(claim) }))
@@ -128,11 +128,11 @@ export class SharedVipProbes implements ProbingNetwork {
    * host is foreign. The directors' MAC addresses are known only on the VRRP interface, so other interfaces give
    * `Unknown`.
    */
-  #recognizeDirectors(): (claim: AddressClaim, device?: string) => Holder {
+  #createHolderClassifier(): (claim: AddressClaim, device?: string) => Holder {
     const { router, vips, hostNetwork } = this.#options;
     const directors = new Set(hostNetwork.listProbeReplies(router.neighbours).values());
     const devices = new Map(
-      [...listAddresses(router.instances), ...vips.all].map(({ ip, device }) => [ip, device]),
+      [...listInstanceAddresses(router.instances), ...vips.all].map(({ ip, device }) => [ip, device]),
     );
     const vrrpDevice = this.#vrrpDevice;
     return ([vip, hardwareAddress], device = devices.get(vip)) => {
@@ -142,9 +142,12 @@ export class SharedVipProbes implements ProbingNetwork {
     };
   }
 
-  /** The addresses that keepalived has put on this host, including gateway addresses. */
+  /**
+   * The addresses that keepalived has put on this host: VIPs, and the gateway addresses, which NAT servers use as their
+   * default gateway.
+   */
   get ownBindings(): readonly VipBinding[] {
-    return this.#options.router.observeHeld();
+    return this.#options.router.observeHeldAddresses();
   }
 
   /** Whether this director holds an address on the VRRP interface, where it can recognise the other directors. */

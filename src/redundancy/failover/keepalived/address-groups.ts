@@ -20,7 +20,7 @@ export interface AddressGroup {
   /** The preferred directors, which take the VIPs back by preemption. If empty, the VIPs stay where they are. */
   readonly preferredDirectors: readonly IpAddress[];
   /** The directors that may hold the VIPs, or undefined if all may. */
-  readonly members?: readonly IpAddress[] | undefined;
+  readonly allowedDirectors?: readonly IpAddress[] | undefined;
   /** The VRID, which is unique to the group and the same on every director. */
   readonly virtualRouterId: number;
   readonly preference?: Preference | undefined;
@@ -65,6 +65,7 @@ export function groupAddresses(
   const { virtualRouterId: firstId, instances = [] } = settings;
   const takenIds = new Set([
     firstId,
+    // This VRID belongs to the instance that elects the director that never withdraws routed VIPs.
     routedElectionVrid(firstId),
     ...instances.map((instance) => instance.virtualRouterId),
   ]);
@@ -82,6 +83,7 @@ export function groupAddresses(
       placements.map((placement) => [placementKey(placement), placement]),
     ),
   );
+  // The empty key has neither preferred nor allowed directors. Such VIPs need no group of their own.
   placementsByKey.delete('');
   const poolGroups = new Map<string, AddressGroup>();
   for (const [key, placement] of [...placementsByKey].toSorted(([a], [b]) => (a < b ? -1 : 1))) {
@@ -90,22 +92,25 @@ export function groupAddresses(
     // When the VRIDs run out, the remaining VIPs fall back to the default group.
     if (virtualRouterId !== undefined) poolGroups.set(key, { ...placement, virtualRouterId });
   }
-  const configure = (instance: Omit<GroupSettings, 'instances' | 'gatewayAddresses'>): AddressGroup => {
+  const createConfiguredGroup = (
+    instance: Omit<GroupSettings, 'instances' | 'gatewayAddresses'>,
+  ): AddressGroup => {
     const { virtualRouterId, priority = settings.priority, preempt = settings.preempt ?? true } = instance;
-    const id = takeFreeId(priorityElectionVrid(virtualRouterId));
-    if (priority === undefined || id === undefined) return { preferredDirectors: [], virtualRouterId };
+    const electionVrid = takeFreeId(priorityElectionVrid(virtualRouterId));
+    if (priority === undefined || electionVrid === undefined)
+      return { preferredDirectors: [], virtualRouterId };
     return {
       preferredDirectors: [],
       virtualRouterId,
-      preference: { virtualRouterId: id, priority, preempts: preempt },
+      preference: { virtualRouterId: electionVrid, priority, preempts: preempt },
     };
   };
-  const defaultGroup = configure(settings);
+  const defaultGroup = createConfiguredGroup(settings);
   const instanceGroups = new Map(
     instances
       .toSorted((a, b) => a.virtualRouterId - b.virtualRouterId)
       .flatMap((instance) => {
-        const group = configure(instance);
+        const group = createConfiguredGroup(instance);
         return instance.addresses.map((ip) => [ip, group] as const);
       }),
   );
@@ -135,13 +140,13 @@ export function formatVips(vips: readonly IpAddress[]): string {
 }
 
 /** Which directors are preferred and allowed for a group. */
-type Placement = Pick<AddressGroup, 'preferredDirectors' | 'members'>;
+type Placement = Pick<AddressGroup, 'preferredDirectors' | 'allowedDirectors'>;
 
 /** Returns the key of a group. Groups with the same key are merged. */
-function placementKey({ preferredDirectors, members }: Placement): string {
-  return members === undefined
+function placementKey({ preferredDirectors, allowedDirectors }: Placement): string {
+  return allowedDirectors === undefined
     ? preferredDirectors.join()
-    : `${preferredDirectors.join()} of ${members.join()}`;
+    : `${preferredDirectors.join()} of ${allowedDirectors.join()}`;
 }
 
 /** The groups to which the addresses of a pool can belong. */
@@ -150,13 +155,14 @@ function listPlacements({ spec }: AddressPoolResource, directors: readonly Peer[
   const allowed = directors.filter(
     ({ labels }) => allowedNodes === undefined || matchesLabels(allowedNodes, labels),
   );
-  const members = allowedNodes && allowed.map(({ ip }) => ip);
+  const allowedDirectors = allowedNodes && allowed.map(({ ip }) => ip);
   const preferred = allowed
     .filter(({ labels }) => preferredNodes === undefined || matchesLabels(preferredNodes, labels))
     .map(({ ip }) => ip);
-  if (spread && preferred.length > 0) return preferred.map((ip) => ({ preferredDirectors: [ip], members }));
-  if (preferredNodes !== undefined) return [{ preferredDirectors: preferred, members }];
-  return members === undefined ? [] : [{ preferredDirectors: [], members }];
+  if (spread && preferred.length > 0)
+    return preferred.map((ip) => ({ preferredDirectors: [ip], allowedDirectors }));
+  if (preferredNodes !== undefined) return [{ preferredDirectors: preferred, allowedDirectors }];
+  return allowedDirectors === undefined ? [] : [{ preferredDirectors: [], allowedDirectors }];
 }
 
 /** Hashes a text to a VRID from 1 to `maxVrid`. */

@@ -10,7 +10,11 @@ import {
   type IpAddress,
 } from '#base';
 import { withoutAdoptable, type ObservedAddress } from '#host-network/pure';
-import { isNeighbour, type AddressOnDevice, type FailoverConfiguration } from './keepalived-configuration.ts';
+import {
+  isInSubnetOf,
+  type AddressOnDevice,
+  type FailoverConfiguration,
+} from './keepalived-configuration.ts';
 
 /**
  * The interface of this host for one of `failover.gatewayAddresses`, the addresses that real servers use as their
@@ -48,12 +52,16 @@ export function placeGateways(settings: Settings, facts: GatewayFacts): readonly
   // host's own.
   const addresses = withoutAdoptable(facts.addresses, settings);
   const places = [...new Set(gatewayAddresses)].map((ip): GatewayPlacement => {
-    const subnet = addresses.find((address) => isNeighbour(ip, address));
+    const subnet = addresses.find((address) => isInSubnetOf(ip, address));
     if (subnet === undefined) return { ip, device: undefined, problem: outsideNetworkProblem };
-    const fixedKind = describeUnmovable(ip, subnet, directors, addresses);
-    return fixedKind === undefined
+    const unmovableKind = describeUnmovable(ip, subnet, directors, addresses);
+    return unmovableKind === undefined
       ? { ip, device: subnet.device }
-      : { ip, device: undefined, problem: `is ${fixedKind}, so it cannot move. Choose an unused address` };
+      : {
+          ip,
+          device: undefined,
+          problem: `is ${unmovableKind}, so it cannot move. Choose an unused address`,
+        };
   });
   return places.map((place) =>
     place.device !== undefined && isInCidr(place.ip, linkLocal)
@@ -90,7 +98,7 @@ function describeUnmovable(
 ): string | undefined {
   if (subnet.device === 'lo') return 'a loopback address';
   // An address with a subnet is the host's own, because keepalived adds its addresses as /32 or /128.
-  const isOwn = addresses.some((address) => address.ip === ip && isNeighbour(ip, address));
+  const isOwn = addresses.some((address) => address.ip === ip && isInSubnetOf(ip, address));
   if (isOwn || directors.includes(ip)) return "a director's own address";
   const hostBits = ipBits(ipFamily(ip)) - subnet.prefixLength;
   if (hostBits < 2 || subnet.family === 'IPv6') return undefined;
@@ -100,9 +108,10 @@ function describeUnmovable(
 }
 
 /**
- * Chooses the interface of a link-local gateway address. Every interface is in fe80::/64, so it goes where the first
- * other gateway address is, or else where the real servers are. On another interface, it could take the address of the
- * provider's router. If the choice is ambiguous, the address stays where it is, because real servers may use it there.
+ * Chooses the interface of a link-local gateway address. Its subnet does not tell, because every interface is in
+ * fe80::/64. The address goes on the interface of the first other gateway address, or else on the one that leads to the
+ * real servers. On any other interface, it could take the address of the provider's router. If the choice is ambiguous,
+ * the address stays where it is, because real servers may use it there.
  */
 function placeLinkLocal(
   { ip }: GatewayPlacement,
@@ -114,7 +123,7 @@ function placeLinkLocal(
   );
   if (firstPlaced !== undefined) return { ip, device: firstPlaced.device };
   const possibleDevices = [
-    ...new Set(addresses.filter((hostAddress) => isNeighbour(ip, hostAddress)).map(({ device }) => device)),
+    ...new Set(addresses.filter((hostAddress) => isInSubnetOf(ip, hostAddress)).map(({ device }) => device)),
   ];
   const networks = addressPools
     .flatMap(({ spec }) => spec.realServerCIDRs)
@@ -127,7 +136,7 @@ function placeLinkLocal(
   );
   const leadsToServers = (hostAddress: ObservedAddress): boolean =>
     networks.some(
-      (network) => isInCidr(hostAddress.ip, network) || isNeighbour(network.address, hostAddress),
+      (network) => isInCidr(hostAddress.ip, network) || isInSubnetOf(network.address, hostAddress),
     );
   const [device, ...otherDevices] =
     possibleDevices.length === 1
@@ -139,10 +148,10 @@ function placeLinkLocal(
       (hostAddress) =>
         hostAddress.device === device &&
         hostAddress.prefixLength <= network.prefixLength &&
-        isNeighbour(network.address, hostAddress),
+        isInSubnetOf(network.address, hostAddress),
     );
-  // The address does not leave an interface that has no subnet, unless all server networks are on the new one. That
-  // interface may only have lost its addresses for a moment.
+  // If the current interface has no IPv6 subnet, it may only have lost its addresses for a moment. The gateway address
+  // then moves only if all server networks are on the new interface.
   const mayMove =
     (currentDevice ?? device) === device ||
     subnets.some((hostAddress) => hostAddress.device === currentDevice) ||

@@ -40,7 +40,7 @@ export interface VrrpInterface {
 }
 
 /** A VRRP instance, with the addresses that move together. */
-export interface Instance {
+export interface VrrpInstance {
   readonly virtualRouterId: number;
   /** Whether this director is preferred for the instance, and takes it back by preemption. */
   readonly isPreferred: boolean;
@@ -120,7 +120,7 @@ export function findVrrpInterface(
       },
     );
   }
-  const others = directors.filter((ip) => ip !== ownAddress.ip && isNeighbour(ip, ownAddress));
+  const others = directors.filter((ip) => ip !== ownAddress.ip && isInSubnetOf(ip, ownAddress));
   const { prefixLength } = ownAddress;
   const network = formatCidr({ address: maskAddress(ownAddress.ip, prefixLength), prefixLength });
   return { device: ownAddress.device, ip: ownAddress.ip, network, others };
@@ -146,7 +146,7 @@ export function assertSameNetwork(
 }
 
 /** Whether `ip` is in the subnet of a host address. A /32 or /128 has no neighbours. */
-export function isNeighbour(ip: IpAddress, { ip: other, prefixLength, family }: ObservedAddress): boolean {
+export function isInSubnetOf(ip: IpAddress, { ip: other, prefixLength, family }: ObservedAddress): boolean {
   return (
     prefixLength < ipBits(family) && isInCidr(ip, { address: maskAddress(other, prefixLength), prefixLength })
   );
@@ -159,10 +159,10 @@ export function findRoutedMaster(
   directors: readonly IpAddress[],
   commands: RoutedMaster['commands'],
 ): RoutedMaster | undefined {
-  const others = directors.filter((other) => other !== ip && ipFamily(other) === ipFamily(ip));
-  return others.length === 0
+  const otherDirectors = directors.filter((other) => other !== ip && ipFamily(other) === ipFamily(ip));
+  return otherDirectors.length === 0
     ? undefined
-    : { virtualRouterId: routedElectionVrid(virtualRouterId), others, commands };
+    : { virtualRouterId: routedElectionVrid(virtualRouterId), others: otherDirectors, commands };
 }
 
 /** Whether a configuration from `formatKeepalivedConfiguration` elects a routed master. */
@@ -177,7 +177,7 @@ export function hasRoutedMaster(text: string): boolean {
 export function formatKeepalivedConfiguration(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
-  instances: readonly Instance[],
+  instances: readonly VrrpInstance[],
   { alive, preempt, healthy, weightPrefix }: HeartbeatFiles,
   routedMaster?: RoutedMaster,
 ): string {
@@ -243,15 +243,18 @@ function formatBonus(name: string, file: string, weight: number): string {
 function formatInstance(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
-  { virtualRouterId, isPreferred, addresses }: Instance,
+  { virtualRouterId, isPreferred, addresses }: VrrpInstance,
   weightPrefix: string,
 ): string {
   const links = new Set(
     addresses.map(({ device }) => device).filter((name) => name !== vrrpInterface.device),
   );
-  const weighted = [...links].toSorted().map((name) => `${name} weight ${computeLinkWeight(links.size)}`);
+  const trackedInterfaces = [...links]
+    .toSorted()
+    .map((name) => `${name} weight ${computeLinkWeight(links.size)}`);
   const excluded = addresses.map((address) => `${formatAddress(address)} no_track`);
-  // The line ends in `scope host`, so `readInstances` does not take it for a VIP, in this or any earlier release.
+  // The line of the watchdog address ends in `scope host`, so `readInstances` does not take it for a VIP, in this or
+  // any earlier release.
   if (excluded.length > 0) excluded.push(`${watchdogAddress(virtualRouterId)}/32 dev lo scope host`);
   return `track_file weight-${virtualRouterId} {
   file ${weightPrefix}${virtualRouterId}
@@ -260,7 +263,7 @@ function formatInstance(
 vrrp_instance lvs-${virtualRouterId} {
 ${formatElection(configuration, vrrpInterface, { virtualRouterId, scripts: isPreferred ? ['director', 'home'] : ['director'] })}\
 ${formatBlock('track_file', [`weight-${virtualRouterId} weight 1`])}\
-${formatBlock('track_interface', weighted)}\
+${formatBlock('track_interface', trackedInterfaces)}\
 ${formatBlock('virtual_ipaddress_excluded', excluded)}}
 `;
 }
@@ -272,7 +275,7 @@ ${formatBlock('virtual_ipaddress_excluded', excluded)}}
 function formatPreference(
   configuration: FailoverConfiguration,
   vrrpInterface: VrrpInterface,
-  { virtualRouterId, preference }: Instance,
+  { virtualRouterId, preference }: VrrpInstance,
   weightPrefix: string,
 ): string {
   if (preference === undefined) return '';
@@ -369,14 +372,14 @@ export function differsOnlyInVips(before: string, after: string): boolean {
 }
 
 function withoutVips(text: string): string {
-  const [vips, kinds] = [new Set<string>(), new Set<string>()];
+  const [vips, familyDevicePairs] = [new Set<string>(), new Set<string>()];
   const rest = text.replaceAll(/^ +(\S+)(\/\d+ dev \S+) no_track\n/gm, (line, vip: string, kind: string) => {
     if (vips.has(vip)) return line;
     vips.add(vip);
-    kinds.add(kind);
+    familyDevicePairs.add(kind);
     return '';
   });
-  return rest + [...kinds].toSorted().join();
+  return rest + [...familyDevicePairs].toSorted().join();
 }
 
 /** Parses the VRRP peers for shared addresses from a configuration that `formatKeepalivedConfiguration` wrote. */
@@ -388,7 +391,7 @@ export function readPeers(text: string): readonly AddressOnDevice[] {
 }
 
 /** Parses the instances and their addresses from a configuration that `formatKeepalivedConfiguration` wrote. */
-export function readInstances(text: string): readonly Omit<Instance, 'isPreferred'>[] {
+export function readInstances(text: string): readonly Omit<VrrpInstance, 'isPreferred'>[] {
   return text
     .split(/^vrrp_instance lvs-/m)
     .slice(1)

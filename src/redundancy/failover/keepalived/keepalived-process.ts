@@ -32,7 +32,7 @@ const testTimeoutMs = 5000;
 const maxLogBytes = 1024 * 1024;
 
 /** Start: the director starts the process. Wait: another container does. */
-export type KeepalivedStart = 'Start' | 'Wait';
+export type KeepalivedStartMode = 'Start' | 'Wait';
 
 /**
  * Manages the keepalived process, with all its files in one folder. Like the IPVS table, it outlives the director, and
@@ -42,19 +42,19 @@ export class KeepalivedProcess {
   readonly #folder: string;
   readonly #daemon: Daemon;
   readonly #clock: Clock;
-  readonly #mode: KeepalivedStart;
+  readonly #mode: KeepalivedStartMode;
   #currentConfiguration: string | undefined;
   /** The pid of the process that has read `#currentConfiguration`. */
-  #informedPid: number | undefined;
+  #configuredPid: number | undefined;
   #startedMs = Number.NEGATIVE_INFINITY;
   /** Whether keepalived has not been seen running since it was last started. */
-  #isUnseen = false;
+  #isStartUnconfirmed = false;
   /** The last log line of a keepalived that exited right after its start. */
   #startFailure: string | undefined;
   /** keepalived's context switch count at the last check, and for how many checks it has been unchanged. */
   #activity: { readonly count: string; readonly checks: number; readonly atMs: number } | undefined;
 
-  constructor(stateDirectory: string, clock: Clock, mode: KeepalivedStart) {
+  constructor(stateDirectory: string, clock: Clock, mode: KeepalivedStartMode) {
     this.#folder = join(stateDirectory, 'failover');
     // The pid file is outside the folder, because keepalived's container starts before the folder is created.
     this.#daemon = new Daemon('keepalived', {
@@ -65,7 +65,7 @@ export class KeepalivedProcess {
     this.#clock = clock;
     this.#mode = mode;
     this.#currentConfiguration = readText(this.#path('keepalived.conf'));
-    this.#informedPid = existsSync(this.#pendingReloadFile) ? undefined : this.#pid;
+    this.#configuredPid = existsSync(this.#pendingReloadFile) ? undefined : this.#pid;
     // keepalived's container starts at the same time as the director.
     if (mode === 'Wait') this.#startedMs = clock.monotonicMs();
   }
@@ -77,7 +77,8 @@ export class KeepalivedProcess {
 
   /**
    * The ip(8) batch files by which keepalived makes the routed VIPs (those that BGP announces) permanent (`keep`), or
-   * lets them expire (`limit`). It keeps them on the one director that it has elected for that.
+   * lets them expire (`limit`). The VIPs are permanent only on the routed master, the one director that keepalived has
+   * elected never to withdraw them.
    */
   get commandFiles(): RoutedMaster['commands'] {
     return { keep: this.#path('keep-routed'), limit: this.#path('limit-routed') };
@@ -128,7 +129,7 @@ export class KeepalivedProcess {
     if (pid !== undefined) this.#noteRunning();
     else if (!this.#isJustStarted) this.removeStalePidFiles();
     const isWritten = configuration === this.#currentConfiguration;
-    if (isWritten && (pid === undefined ? this.#mode === 'Wait' : pid === this.#informedPid)) return;
+    if (isWritten && (pid === undefined ? this.#mode === 'Wait' : pid === this.#configuredPid)) return;
     // SIGHUP would terminate a process that has not set up its signal handling yet.
     if (pid !== undefined && !waitsForSignals(pid)) return;
     if (this.#mode === 'Start' && pid === undefined && this.#isJustStarted) return;
@@ -136,7 +137,7 @@ export class KeepalivedProcess {
     if (pid !== undefined) this.#daemon.signal(pid, 'SIGHUP');
     else if (this.#mode === 'Start') this.#withFiles(() => this.#start());
     else this.#startedMs = this.#clock.monotonicMs();
-    this.#informedPid = pid ?? this.#informedPid;
+    this.#configuredPid = pid ?? this.#configuredPid;
     this.#withFiles(() => rmSync(this.#pendingReloadFile, { force: true }));
   }
 
@@ -171,7 +172,7 @@ export class KeepalivedProcess {
   }
 
   /**
-   * Sets what is added to the priority in one instance. keepalived notices it at once.
+   * Sets the weight that keepalived adds to the VRRP priority of one instance. keepalived notices it at once.
    * @throws LvsError LVS_FAILOVER_UNAVAILABLE
    */
   writeWeight(virtualRouterId: number, weight: number): void {
@@ -263,7 +264,7 @@ export class KeepalivedProcess {
       writeFileSync(this.#pendingReloadFile, '', { mode: 0o600 });
       renameSync(nextFile, this.#path('keepalived.conf'));
     });
-    this.#informedPid = undefined;
+    this.#configuredPid = undefined;
     this.#currentConfiguration = configuration;
   }
 
@@ -308,20 +309,25 @@ export class KeepalivedProcess {
   }
 
   #noteRunning(): void {
-    this.#isUnseen = false;
+    this.#isStartUnconfirmed = false;
     this.#startFailure = undefined;
   }
 
   #start(): void {
     const program = findKeepalived();
-    if (this.#isUnseen) this.#startFailure = lastLine(this.#daemon.readLog().at(-1));
-    this.#isUnseen = true;
+    if (this.#isStartUnconfirmed) this.#startFailure = lastLine(this.#daemon.readLog().at(-1));
+    this.#isStartUnconfirmed = true;
     const files = [
       `--use-file=${this.#path('keepalived.conf')}`,
       `--pid=${this.#daemon.pidFile}`,
       `--vrrp_pid=${this.#vrrpPidFile}`,
     ];
-    this.#informedPid = this.#daemon.start(program, ['--vrrp', '--dont-fork', '--log-console', ...files]).pid;
+    this.#configuredPid = this.#daemon.start(program, [
+      '--vrrp',
+      '--dont-fork',
+      '--log-console',
+      ...files,
+    ]).pid;
     this.#startedMs = this.#clock.monotonicMs();
   }
 

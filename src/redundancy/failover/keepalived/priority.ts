@@ -1,9 +1,8 @@
 /**
- * The VRRP priority of a director. ARCHITECTURE.md has the ranking as a table, under "Who holds the VIP".
- *
+ * The VRRP priority of a director. ARCHITECTURE.md has the ranking as a table, under "Who holds the VIP". A *weight*
+ * here is keepalived's term for points that are added to the priority, and not the weight of a real server.
  * A director with a fault lowers its priority instead of leaving the election, so a fault that all directors share
  * takes no VIP down. The VIPs of all uplinks share one instance, because NAT real servers have only one gateway.
- *
  * A backup preempts a master with a lower priority. So changing a number here moves VIPs during an upgrade, while
  * directors of two releases compete. The first releases advertise 100, 110 if preferred, and 50 if they cannot serve.
  */
@@ -26,16 +25,16 @@ export const joiningWeight = -200;
 export const faultWeight = -254;
 
 /**
- * The limits of the priority, by whether a director serves somebody, may do so, or serves nobody (`Fitness.serves`).
- * Faults add up, so without these limits a director with several would rank below one that serves nobody. They apply
- * before the bonus of a preferred director.
+ * The limits of the priority for the three values of `Fitness.serves`: `Somebody`, `Unconfirmed` and `Nobody`. Faults
+ * add up, so without these limits a director with several faults would rank below one that serves no client. The limits
+ * apply before the bonus of a preferred director.
  */
 const minServingPriority = 22;
 const unconfirmedPriority = 21;
 const maxIdlePriority = 17;
 
 /**
- * The points that each step of lost services or failing scripts costs (see `computeHealth`). It is more than any
+ * The points that each step of lost services or failing scripts costs (see `computeFaultPoints`). It is more than any
  * difference that `standingWeights` and the bonus of a preferred director make.
  */
 const lossStep = 7;
@@ -85,9 +84,9 @@ export type UnfitReason = keyof typeof unfitReasonTexts;
 
 export interface Fitness {
   /** The number of virtual services without a working real server here. */
-  readonly lost: number;
+  readonly lostServices: number;
   /** The number of other services whose health checks have no result yet. They count as lost. */
-  readonly untested: number;
+  readonly untestedServices: number;
   /** Whether every service is lost, and none has a fallback such as a sorry server. */
   readonly isAllLost: boolean;
   /**
@@ -120,7 +119,7 @@ export interface DirectorState extends Fitness {
   readonly deadLinks: readonly string[];
 }
 
-export interface Rank {
+export interface VrrpRank {
   /** What the director adds to `basePriority`. */
   readonly weight: number;
   /** What keepalived is expected to advertise, with the terms that it adds itself. */
@@ -133,13 +132,13 @@ export interface Rank {
  * Computes the priority that keepalived should advertise, and the weight that gets it there together with the points
  * that keepalived adds itself.
  */
-export function rankDirector(state: DirectorState): Rank {
+export function rankDirector(state: DirectorState): VrrpRank {
   const { exclusion, standing, preference, hasHeartbeat, links, deadLinks } = state;
   if (exclusion === 'Fault') return { weight: faultWeight, priority: 0, reason: 'a required script fails' };
   if (exclusion === 'Joining') return { weight: joiningWeight, priority: 1, reason: 'joining' };
   const linkPoints = deadLinks.length === 0 ? 0 : deadLinks.length * computeLinkWeight(links);
   const keepalivedPoints = linkPoints + (hasHeartbeat ? 0 : noHeartbeatWeight);
-  const sum = basePriority + computeHealth(state) + standingWeights[standing] + keepalivedPoints;
+  const sum = basePriority + computeFaultPoints(state) + standingWeights[standing] + keepalivedPoints;
   const hasBonus = preference !== undefined && standing !== 'Distant' && state.serves !== 'Unconfirmed';
   const priority = limitPriority(sum, state) + (hasBonus ? preferredWeight : 0);
   return {
@@ -149,10 +148,13 @@ export function rankDirector(state: DirectorState): Rank {
   };
 }
 
-/** Returns 0, or the points that faults cost. Lost services count as 1, 2, up to 4, up to 8, or more. */
-export function computeHealth(fitness: Fitness): number {
+/**
+ * Returns 0, or the negative points that faults add to the priority. Lost services cost one step each time their number
+ * doubles: 1, 2, up to 4, up to 8, or more.
+ */
+export function computeFaultPoints(fitness: Fitness): number {
   const { isAllLost, isDrained, canServe, failingScripts } = fitness;
-  const lost = fitness.lost + fitness.untested;
+  const lost = fitness.lostServices + fitness.untestedServices;
   const serviceSteps = lost === 0 ? 0 : 1 + Math.ceil(Math.log2(lost));
   const steps = Math.min(maxLossSteps, serviceSteps + failingScripts);
   const loss = isAllLost ? allLostWeight : -steps * (canServe ? lossStep : noHeartbeatLossStep);
@@ -167,16 +169,25 @@ function limitPriority(sum: number, { serves, isDrained }: Fitness): number {
 
 /** Names the faults, the worst first. A preference matters only among equally healthy directors. */
 function explainRank(state: DirectorState): string | undefined {
-  const { isDrained, unfitReason, deadLinks, isAllLost, serves, lost, untested, failingScripts, standing } =
-    state;
+  const {
+    isDrained,
+    unfitReason,
+    deadLinks,
+    isAllLost,
+    serves,
+    lostServices,
+    untestedServices,
+    failingScripts,
+    standing,
+  } = state;
   if (isDrained) return 'drained';
   const allLostText = serves === 'Unconfirmed' ? 'no server confirmed' : 'lost all servers';
   const faults = [
     unfitReason && unfitReasonTexts[unfitReason],
     deadLinks.length > 0 &&
       `no link on ${deadLinks.length > 2 ? `${deadLinks.length} interfaces` : deadLinks.join(' and ')}`,
-    isAllLost ? allLostText : lost > 0 && `lost ${formatCount(lost, 'service')}`,
-    untested > 0 && 'first checks pending',
+    isAllLost ? allLostText : lostServices > 0 && `lost ${formatCount(lostServices, 'service')}`,
+    untestedServices > 0 && 'first checks pending',
     failingScripts > 0 && formatCount(failingScripts, 'failing script'),
     standing === 'Distant' && 'lacks a subnet',
     standing === 'Cordoned' && 'cordoned',

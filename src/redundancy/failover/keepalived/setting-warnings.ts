@@ -25,7 +25,7 @@ export interface SettingFacts extends GatewayFacts {
 }
 
 /** Checks the settings. Without `facts`, only what is wrong on every host is found. */
-export function warnOfSettings(
+export function listSettingWarnings(
   configuration: FailoverConfiguration,
   facts?: SettingFacts,
 ): readonly SettingWarning[] {
@@ -90,11 +90,11 @@ function warnOfGateways(
   facts: SettingFacts,
 ): readonly SettingWarning[] {
   const where = 'failover.gatewayAddresses';
-  const places = placeGateways(configuration, facts);
-  const warnings = places.flatMap(({ ip, problem }): SettingWarning[] =>
+  const placements = placeGateways(configuration, facts);
+  const warnings = placements.flatMap(({ ip, problem }): SettingWarning[] =>
     problem === undefined ? [] : [{ where, reason: 'GatewayUnusable', message: `${ip} ${problem}.` }],
   );
-  const unboundGateways = facts.lacksElection ? places.filter(({ device }) => device !== undefined) : [];
+  const unboundGateways = facts.lacksElection ? placements.filter(({ device }) => device !== undefined) : [];
   if (unboundGateways.length === 0) return warnings;
   const message =
     `No director adds ${unboundGateways.map(({ ip }) => ip).join(', ')}. Gateway addresses need a second director in this ` +

@@ -26,7 +26,7 @@ export interface SharedVipChange {
 export class SharingPolicy {
   readonly configuration: FailoverConfiguration;
   /** Undefined until the directors and pools have been read. */
-  readonly source: SharingInput | undefined;
+  readonly sharingInput: SharingInput | undefined;
   readonly directors: readonly Peer[];
   readonly addressPools: readonly AddressPoolResource[];
   /** A director that is alone in its network binds the VIPs itself, so that its upgrade does not interrupt clients. */
@@ -37,17 +37,18 @@ export class SharingPolicy {
    */
   readonly #groups = new Map<string, Map<IpAddress, AddressGroup>>();
 
-  constructor(configuration: FailoverConfiguration, source?: SharingInput, isAlone = false) {
+  constructor(configuration: FailoverConfiguration, sharingInput?: SharingInput, isAlone = false) {
     this.configuration = configuration;
-    this.source = source;
-    this.directors = source?.directors ?? configuration.directors?.map((ip) => ({ ip, labels: {} })) ?? [];
-    this.addressPools = source?.addressPools ?? [];
+    this.sharingInput = sharingInput;
+    this.directors =
+      sharingInput?.directors ?? configuration.directors?.map((ip) => ({ ip, labels: {} })) ?? [];
+    this.addressPools = sharingInput?.addressPools ?? [];
     this.isAlone = isAlone;
   }
 
   /** Whether the cluster has no other director, in any network. */
   get isOnlyDirector(): boolean {
-    return this.source !== undefined && this.directors.length < 2;
+    return this.sharingInput !== undefined && this.directors.length < 2;
   }
 
   isShared(vip: IpAddress): boolean {
@@ -65,8 +66,8 @@ export class SharingPolicy {
   }
 
   /**
-   * Whether this director (`Own`) or only another one in its network is cordoned, and so gets a lower priority. If all
-   * are cordoned, the cordons count for nothing.
+   * Returns `Own` if this director is cordoned, or else `Other` if another one in its network is. A cordoned director
+   * gets a lower priority. If all are cordoned, the cordons count for nothing.
    */
   findCordon(vrrpInterface: VrrpInterface | undefined): 'Own' | 'Other' | undefined {
     if (vrrpInterface === undefined || this.configuration.moveOnCordon === false) return undefined;
@@ -87,7 +88,7 @@ export class SharingPolicy {
    * Returns a function that maps an address to its group: the addresses that move together in one VRRP instance.
    * @param directors the directors of one network
    */
-  group(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
+  createGroupLookup(directors: readonly Peer[]): (ip: IpAddress) => AddressGroup {
     const groupOf = groupAddresses(this.addressPools, directors, this.configuration);
     const directorsKey = directors.map(({ ip }) => ip).join();
     const groupByVip = this.#groups.get(directorsKey) ?? new Map<IpAddress, AddressGroup>();
@@ -102,8 +103,8 @@ export class SharingPolicy {
   /** Selects the VIPs that no director of the cluster is allowed to hold. */
   listUnassigned(vips: readonly AddressOnDevice[]): readonly IpAddress[] {
     const isRestricted = this.addressPools.some(({ spec }) => spec.announce?.l2?.allowedNodes !== undefined);
-    if (this.source?.directors === undefined || !isRestricted) return [];
-    const groupOf = this.group(this.directors);
-    return vips.map(({ ip }) => ip).filter((vip) => groupOf(vip).members?.length === 0);
+    if (this.sharingInput?.directors === undefined || !isRestricted) return [];
+    const groupOf = this.createGroupLookup(this.directors);
+    return vips.map(({ ip }) => ip).filter((vip) => groupOf(vip).allowedDirectors?.length === 0);
   }
 }

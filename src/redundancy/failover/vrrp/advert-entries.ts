@@ -28,7 +28,7 @@ export class AdvertConntrackEntries {
   }
 
   /** Call it once a second, because other programs may flush the table. It leaves a host without conntrack alone. */
-  keep(rules: PacketRules | undefined, nowMs: number): void {
+  renewEntries(rules: PacketRules | undefined, nowMs: number): void {
     const ownIp = this.#router.peers.vrrpInterface?.ip;
     if (ownIp === undefined || rules === undefined || nowMs < this.#dueMs) return;
     this.failure = attempt((): undefined => {

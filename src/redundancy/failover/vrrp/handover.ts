@@ -18,7 +18,10 @@ import { toBinding } from './vrrp-instances.ts';
 const timeoutMs = 10_000;
 /** This wait is longer than another director needs to take over, or to reply to an ARP or NDP probe for a VIP. */
 const replyWaitMs = 500;
-/** The master stops sharing a VIP this much later than the backups, which would otherwise take it over. */
+/**
+ * When a VIP is no longer to be shared, the master keeps it in keepalived this much longer than the backups do.
+ * Otherwise they would take it over.
+ */
 const lingerMs = 3000;
 
 type HandoverNetwork = Pick<
@@ -140,7 +143,8 @@ export class Handover {
 
   /**
    * Performs the whole handover from keepalived for a director that starts without failover. It blocks for about a
-   * second. If another director still runs keepalived, it takes over when this keepalived exits, and keeps the VIPs.
+   * second. If another director still runs keepalived, that director takes the VIPs over when our keepalived exits, and
+   * keeps them.
    */
   takeFromKeepalived(bindings: readonly VipBinding[], stopKeepalived: () => void): void {
     const heldVips = bindings.filter(this.#observePresence());
@@ -150,17 +154,18 @@ export class Handover {
     stopKeepalived();
     if (heldVips.length === 0) return;
     this.#awaitRemoval(heldVips);
-    block(replyWaitMs);
+    sleepSync(replyWaitMs);
     this.#hostNetwork.probeDuplicates(heldVips);
-    block(replyWaitMs);
-    const claims = this.#hostNetwork.receiveAddressAnnouncements((ip) => this.has(ip));
-    this.#hostNetwork.bindVips(heldVips.filter(({ vip }) => !claims.has(vip)));
+    sleepSync(replyWaitMs);
+    const heldByOtherHosts = this.#hostNetwork.receiveAddressAnnouncements((ip) => this.has(ip));
+    this.#hostNetwork.bindVips(heldVips.filter(({ vip }) => !heldByOtherHosts.has(vip)));
     this.end(heldVips);
   }
 
   /**
-   * Ends keepalived, and leaves copies that expire. They bridge the time until another VRRP daemon has been elected,
-   * which removes the addresses from the uplink when it starts.
+   * Ends keepalived, and leaves copies of the VIPs on the loopback device that expire after `seconds`. Another VRRP
+   * daemon removes the addresses from the uplink when it starts, and the copies bridge the time until it has been
+   * elected.
    * @returns the addresses that this host held
    */
   leaveToSuccessor(
@@ -177,7 +182,7 @@ export class Handover {
 
   #awaitRemoval(bindings: readonly VipBinding[]): void {
     for (let waitedMs = 0; waitedMs < timeoutMs && bindings.some(this.#observePresence()); waitedMs += 50)
-      block(50);
+      sleepSync(50);
   }
 
   #isOverdue({ vip }: VipBinding): boolean {
@@ -196,6 +201,6 @@ function copyOf({ vip }: VipBinding): VipBinding {
   return { vip, device: withdrawnVipLoopback, announce: false };
 }
 
-function block(ms: number): void {
+function sleepSync(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }

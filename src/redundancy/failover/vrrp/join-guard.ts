@@ -1,33 +1,33 @@
 import type { IpAddress } from '#base';
 import type { HostNetwork } from '#host-network';
-import type { AddressOnDevice, Instance } from '../keepalived/keepalived-configuration.ts';
+import type { AddressOnDevice, VrrpInstance } from '../keepalived/keepalived-configuration.ts';
 import { toBinding } from './vrrp-instances.ts';
 
 /** The wait of one VRRP instance for addresses that another director holds. */
-interface Wait {
+interface AddressWait {
   /** The withheld addresses, each with the number of probes in a row that got no reply. */
-  readonly misses: Map<IpAddress, number>;
+  readonly missedProbesByIp: Map<IpAddress, number>;
   vrrpBackupSinceMs: number | undefined;
   probedMs: number | undefined;
 }
 
 const replyTimeoutMs = 900;
-const missesUntilFree = 2;
+const missedProbesUntilFree = 2;
 
 /**
  * Keeps a director that joins from taking addresses that another director holds. The holder may not send VRRP adverts
  * to this director yet: its list of peers lacks this one, it runs without failover, or a firewall is in the way.
  * keepalived would then become master here too.
  *
- * The instance therefore starts without these addresses, and with the lowest priority. It gets them once it has stayed
- * a backup, which proves that adverts arrive, or once their holder stops replying.
+ * The VRRP instance therefore starts without these addresses, and with the lowest priority. It gets them once it has
+ * stayed a backup, which proves that adverts arrive, or once their holder stops replying to ARP or neighbour probes.
  */
 export class JoinGuard {
   readonly #hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>;
-  /** The VIPs that another director holds, until `admit` has seen them. */
-  readonly #held = new Set<IpAddress>();
+  /** The VIPs that another director holds. The next call of `withholdAddresses` takes them out. */
+  readonly #heldByOthers = new Set<IpAddress>();
   /** By VRID. */
-  readonly #waits = new Map<number, Wait>();
+  readonly #waits = new Map<number, AddressWait>();
 
   constructor(hostNetwork: Pick<HostNetwork, 'probeForVips' | 'listProbeReplies'>) {
     this.#hostNetwork = hostNetwork;
@@ -38,7 +38,7 @@ export class JoinGuard {
    * keepalived.
    */
   noteHeld(vip: IpAddress): void {
-    this.#held.add(vip);
+    this.#heldByOthers.add(vip);
   }
 
   isWaiting(virtualRouterId: number): boolean {
@@ -46,7 +46,7 @@ export class JoinGuard {
   }
 
   isWithheld(virtualRouterId: number, ip: IpAddress): boolean {
-    return this.#waits.get(virtualRouterId)?.misses.has(ip) === true;
+    return this.#waits.get(virtualRouterId)?.missedProbesByIp.has(ip) === true;
   }
 
   /**
@@ -55,25 +55,33 @@ export class JoinGuard {
    * @param gateways the gateway addresses. They are not probed before they are shared, so they are withheld together
    * with any held VIP of their instance
    */
-  admit(
-    instances: readonly Instance[],
-    isJoining: (instance: Instance) => boolean,
+  withholdAddresses(
+    instances: readonly VrrpInstance[],
+    isJoining: (instance: VrrpInstance) => boolean,
     gateways: readonly IpAddress[],
-  ): readonly Instance[] {
+  ): readonly VrrpInstance[] {
     for (const id of this.#waits.keys())
       if (!instances.some(({ virtualRouterId }) => virtualRouterId === id)) this.#waits.delete(id);
     return instances.map((instance) => {
       const { virtualRouterId, addresses } = instance;
       const held =
-        this.#held.size === 0 ? [] : addresses.map(({ ip }) => ip).filter((ip) => this.#held.delete(ip));
+        this.#heldByOthers.size === 0
+          ? []
+          : addresses.map(({ ip }) => ip).filter((ip) => this.#heldByOthers.delete(ip));
       if (held.length > 0 && !this.isWaiting(virtualRouterId) && isJoining(instance)) {
-        const misses = new Map(addresses.flatMap(({ ip }) => (gateways.includes(ip) ? [[ip, 0]] : [])));
-        this.#waits.set(virtualRouterId, { misses, vrrpBackupSinceMs: undefined, probedMs: undefined });
+        const missedProbesByIp = new Map(
+          addresses.flatMap(({ ip }) => (gateways.includes(ip) ? [[ip, 0]] : [])),
+        );
+        this.#waits.set(virtualRouterId, {
+          missedProbesByIp,
+          vrrpBackupSinceMs: undefined,
+          probedMs: undefined,
+        });
       }
       const wait = this.#waits.get(virtualRouterId);
       if (wait === undefined) return instance;
-      for (const ip of held) wait.misses.set(ip, 0);
-      return { ...instance, addresses: addresses.filter(({ ip }) => !wait.misses.has(ip)) };
+      for (const ip of held) wait.missedProbesByIp.set(ip, 0);
+      return { ...instance, addresses: addresses.filter(({ ip }) => !wait.missedProbesByIp.has(ip)) };
     });
   }
 
@@ -83,7 +91,7 @@ export class JoinGuard {
    * @param electionMs the time after which a keepalived that hears no adverts is master
    */
   reconcile(
-    { virtualRouterId, addresses }: Pick<Instance, 'virtualRouterId' | 'addresses'>,
+    { virtualRouterId, addresses }: Pick<VrrpInstance, 'virtualRouterId' | 'addresses'>,
     role: 'Master' | 'Backup' | undefined,
     electionMs: number,
     nowMs: number,
@@ -96,18 +104,18 @@ export class JoinGuard {
       this.#probe(wait, addresses);
       wait.probedMs = nowMs;
     }
-    if (wait.misses.size === 0 || nowMs - (wait.vrrpBackupSinceMs ?? nowMs) >= electionMs)
+    if (wait.missedProbesByIp.size === 0 || nowMs - (wait.vrrpBackupSinceMs ?? nowMs) >= electionMs)
       this.#waits.delete(virtualRouterId);
   }
 
-  #probe({ misses, probedMs }: Wait, addresses: readonly AddressOnDevice[]): void {
-    const bindings = addresses.filter(({ ip }) => misses.has(ip)).map(toBinding);
+  #probe({ missedProbesByIp, probedMs }: AddressWait, addresses: readonly AddressOnDevice[]): void {
+    const bindings = addresses.filter(({ ip }) => missedProbesByIp.has(ip)).map(toBinding);
     const replies = probedMs === undefined ? undefined : this.#hostNetwork.listProbeReplies(bindings);
-    const before = new Map(misses);
-    misses.clear();
+    const before = new Map(missedProbesByIp);
+    missedProbesByIp.clear();
     for (const binding of bindings) {
       const count = replies?.has(binding) === false ? (before.get(binding.vip) ?? 0) + 1 : 0;
-      if (count < missesUntilFree) misses.set(binding.vip, count);
+      if (count < missedProbesUntilFree) missedProbesByIp.set(binding.vip, count);
     }
     this.#hostNetwork.probeForVips(bindings);
   }

@@ -2,16 +2,16 @@ import type { ObservedAddress, VipBinding } from '#host-network/pure';
 import {
   placeholderAddress,
   type AddressOnDevice,
-  type Instance,
+  type VrrpInstance,
   type VrrpInterface,
 } from '../keepalived/keepalived-configuration.ts';
 import type { SharingPolicy } from '../keepalived/sharing.ts';
 
 /**
- * An instance, which may have been read back from keepalived's configuration after a restart. Whether this director is
- * preferred is then unknown until the first reconcile.
+ * A VRRP instance, which may have been read back from keepalived's configuration after a restart. Whether this director
+ * is preferred is then unknown until the first reconcile.
  */
-export type InstanceAddresses = Omit<Instance, 'isPreferred'> & { readonly isPreferred?: boolean };
+export type InstanceAddresses = Omit<VrrpInstance, 'isPreferred'> & { readonly isPreferred?: boolean };
 
 /** Computes the VRRP instances of one director. */
 export function computeInstances(
@@ -19,14 +19,16 @@ export function computeInstances(
   { ip: ownIp, others }: VrrpInterface,
   vips: readonly AddressOnDevice[],
   gateways: readonly AddressOnDevice[],
-): readonly Instance[] {
-  const groupOf = policy.group(policy.directors.filter(({ ip }) => ip === ownIp || others.includes(ip)));
-  const instances = new Map<number, Instance & { readonly addresses: AddressOnDevice[] }>();
+): readonly VrrpInstance[] {
+  const groupOf = policy.createGroupLookup(
+    policy.directors.filter(({ ip }) => ip === ownIp || others.includes(ip)),
+  );
+  const instances = new Map<number, VrrpInstance & { readonly addresses: AddressOnDevice[] }>();
   // A VIP that is also a gateway address must not be listed twice.
   const otherVips = vips.filter(({ ip }) => !gateways.some((gateway) => gateway.ip === ip));
   for (const address of [...gateways, ...otherVips]) {
-    const { virtualRouterId, preferredDirectors, members, preference } = groupOf(address.ip);
-    if (members?.includes(ownIp) === false) continue;
+    const { virtualRouterId, preferredDirectors, allowedDirectors, preference } = groupOf(address.ip);
+    if (allowedDirectors?.includes(ownIp) === false) continue;
     const instance = instances.get(virtualRouterId) ?? {
       virtualRouterId,
       isPreferred: preferredDirectors.includes(ownIp),
@@ -51,18 +53,23 @@ export function isMasterOf(virtualRouterId: number, hostAddresses: readonly Obse
 }
 
 /** Lists the addresses that keepalived has put on this host. */
-export function listHeld(
+export function listHeldAddresses(
   instances: readonly InstanceAddresses[],
   hostAddresses: readonly ObservedAddress[],
 ): readonly VipBinding[] {
   const present = new Set(hostAddresses.map(({ ip, device }) => `${ip} ${device}`));
-  return listAddresses(instances.filter(({ virtualRouterId }) => isMasterOf(virtualRouterId, hostAddresses)))
+  return listInstanceAddresses(
+    instances.filter(({ virtualRouterId }) => isMasterOf(virtualRouterId, hostAddresses)),
+  )
     .filter(({ ip, device }) => present.has(`${ip} ${device}`))
     .map(toBinding);
 }
 
 /** Lists the addresses of all instances, or of the one with this VRID. */
-export function listAddresses(instances: readonly InstanceAddresses[], id?: number): AddressOnDevice[] {
+export function listInstanceAddresses(
+  instances: readonly InstanceAddresses[],
+  id?: number,
+): AddressOnDevice[] {
   const lists = instances.map((instance) =>
     id === undefined || instance.virtualRouterId === id ? instance.addresses : [],
   );

@@ -5,8 +5,8 @@ import { findVrrpInterface, type VrrpInterface } from '../keepalived/keepalived-
 
 /**
  * The VRRP interface and the unicast peers. A director that was removed from the list stays a peer for a while, because
- * it may still run. As a backup, it would miss our adverts and become a second master. As the master, its adverts would
- * be ignored here, and this director would become one.
+ * it may still run. If it were dropped at once and is a backup, it would miss our adverts and become a second master.
+ * If it is the master, its adverts would be ignored here, and this director would become a second master.
  */
 export class VrrpPeers {
   readonly #graceMs: number;

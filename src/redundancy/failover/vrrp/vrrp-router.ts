@@ -17,8 +17,8 @@ import type { KeepalivedProcess } from '../keepalived/keepalived-process.ts';
 import { SharingPolicy } from '../keepalived/sharing.ts';
 import {
   computeInstances,
-  listAddresses,
-  listHeld,
+  listInstanceAddresses,
+  listHeldAddresses,
   toBinding,
   type InstanceAddresses,
 } from './vrrp-instances.ts';
@@ -62,7 +62,7 @@ export class VrrpRouter {
   readonly #format = rememberLast(formatKeepalivedConfiguration, isEqualJson);
   policy: SharingPolicy;
   /** Whether this director has routed VIPs, or an earlier process had. */
-  #hasRouted: boolean;
+  #hasRoutedVips: boolean;
   #instances: {
     readonly desired: readonly InstanceAddresses[];
     readonly configured: readonly InstanceAddresses[];
@@ -80,7 +80,7 @@ export class VrrpRouter {
     this.handover = new Handover(hostNetwork, clock, 4 * configuration.advertMilliseconds);
     this.joinGuard = new JoinGuard(hostNetwork);
     this.policy = new SharingPolicy(configuration);
-    this.#hasRouted = hasRoutedMaster(previousText);
+    this.#hasRoutedVips = hasRoutedMaster(previousText);
     this.#instances = { desired: instances, configured: instances };
   }
 
@@ -89,32 +89,37 @@ export class VrrpRouter {
   }
 
   /** The instances as keepalived has them: without the addresses that `joinGuard` withholds. */
-  get configured(): readonly InstanceAddresses[] {
+  get configuredInstances(): readonly InstanceAddresses[] {
     return this.#instances.configured;
   }
 
-  /** Whether the directors elect a routed master, which never withdraws the routed VIPs. */
+  /**
+   * Whether the directors elect a routed master: one director that never withdraws the routed VIPs, so that they cannot
+   * be withdrawn everywhere.
+   */
   get electsRoutedMaster(): boolean {
-    return this.#hasRouted && !this.policy.isOnlyDirector;
+    return this.#hasRoutedVips && !this.policy.isOnlyDirector;
   }
 
   /**
    * Records whether there are routed VIPs, which BGP announces and no VRRP master holds. Until the directors and pools
-   * have been read (`policy.source`), those of an earlier process count too.
+   * have been read, `policy.source` is undefined, and the routed VIPs of an earlier process count too.
    */
-  setRouted(hasRouted: boolean): void {
+  setHasRoutedVips(hasRouted: boolean): void {
     const { configuration, addressPools } = this.policy;
-    // Clients of intercepted networks reach the directors through the gateway addresses, which need an election. The
-    // pool decides this and not the services, so that no tenant can remove the clients' gateway.
+    // Clients of intercepted networks use the directors' gateway addresses as their router, and an election decides who
+    // holds those addresses. This depends on the pools and not on the services, so that no tenant can remove the
+    // clients' gateway.
     const isGateway =
       configuration.gatewayAddresses.length > 0 &&
       addressPools.some(({ spec }) => spec.intercept !== undefined);
-    this.#hasRouted = hasRouted || isGateway || (this.#hasRouted && this.policy.source === undefined);
+    this.#hasRoutedVips =
+      hasRouted || isGateway || (this.#hasRoutedVips && this.policy.sharingInput === undefined);
   }
 
   /** Reads the addresses that keepalived has put on this host, including gateway addresses. */
-  observeHeld(): readonly VipBinding[] {
-    return listHeld(this.instances, this.#options.hostNetwork.observeAddresses());
+  observeHeldAddresses(): readonly VipBinding[] {
+    return listHeldAddresses(this.instances, this.#options.hostNetwork.observeAddresses());
   }
 
   /**
@@ -134,7 +139,7 @@ export class VrrpRouter {
     if (vips.length === 0 && !this.electsRoutedMaster) {
       keepalived.stop();
       this.#instances = { ...this.#instances, configured: [] };
-    } else if (policy.source !== undefined) this.#rewrite(vips);
+    } else if (policy.sharingInput !== undefined) this.#rewrite(vips);
     else if (keepalived.configuration !== undefined) keepalived.ensure(keepalived.configuration);
   }
 
@@ -150,11 +155,11 @@ export class VrrpRouter {
     const directors = policy.directors.map(({ ip }) => ip);
     // Only shared VIPs need one network. Routed VIPs can reach directors in any network.
     const hasVips = vips.length > 0;
-    if (policy.source?.directors === undefined && hasVips) assertSameNetwork(directors, vrrpInterface);
-    const facts = {
+    if (policy.sharingInput?.directors === undefined && hasVips) assertSameNetwork(directors, vrrpInterface);
+    const gatewayFacts = {
       addresses: hostAddresses,
       addressPools: policy.addressPools,
-      assigned: listAddresses(this.instances),
+      assigned: listInstanceAddresses(this.instances),
     };
     const desired =
       hasVips || vrrpInterface.others.length > 0
@@ -162,30 +167,30 @@ export class VrrpRouter {
             policy,
             vrrpInterface,
             vips,
-            assignGatewayDevices(configuration, facts, hasVips),
+            assignGatewayDevices(configuration, gatewayFacts, hasVips),
           )
         : [];
     // These are addresses that another VRRP daemon has left on this host, and that keepalived is to take over.
     const adoptable = findAdoptable(hostAddresses, configuration);
     if (adoptable.size > 0) {
-      const configuredIps = new Set(listAddresses(this.configured).map(({ ip }) => ip));
+      const configuredIps = new Set(listInstanceAddresses(this.configuredInstances).map(({ ip }) => ip));
       handover.adopt(
         adoptable,
-        listAddresses(desired).filter(({ ip }) => !configuredIps.has(ip)),
+        listInstanceAddresses(desired).filter(({ ip }) => !configuredIps.has(ip)),
       );
     }
     // This director is joining an instance if keepalived has no address for it yet, and none of them is being handed
     // over on this host.
     const isJoining = ({ virtualRouterId, addresses }: InstanceAddresses): boolean =>
-      listAddresses(this.configured, virtualRouterId).length === 0 &&
+      listInstanceAddresses(this.configuredInstances, virtualRouterId).length === 0 &&
       !addresses.some(({ ip }) => handover.has(ip));
-    const configured = this.joinGuard.admit(desired, isJoining, configuration.gatewayAddresses);
+    const configured = this.joinGuard.withholdAddresses(desired, isJoining, configuration.gatewayAddresses);
     const { heartbeatFiles, commandFiles } = keepalived;
-    const routedMaster = this.#hasRouted
+    const routedMaster = this.#hasRoutedVips
       ? findRoutedMaster(configuration, vrrpInterface, directors, commandFiles)
       : undefined;
     const text = this.#format(configuration, vrrpInterface, configured, heartbeatFiles, routedMaster);
-    const indexes = this.#formatIndexes([vrrpInterface, ...listAddresses(configured)]);
+    const indexes = this.#formatIndexes([vrrpInterface, ...listInstanceAddresses(configured)]);
     // While an interface is missing, the old comment stays. Changing it would cause a reload, which keepalived would
     // reject.
     const comment = indexes ?? /^# Interfaces: .*\n/m.exec(keepalived.configuration ?? '')?.[0] ?? '';

@@ -189,8 +189,8 @@ it('an idle loop publishes a change of the election', async (t) => {
   reconcile.mock.mockImplementation(() => ({
     groups: [],
     unreachable: [],
-    unheld: [],
-    unassigned: [],
+    vipsWithoutHolder: [],
+    vipsWithoutEligibleDirector: [],
     heldWithoutAdverts: [],
     hasSplitBrain: true,
   }));

@@ -12,7 +12,7 @@ class Rig {
     state: {},
     traffic: { listUnresolved: () => [vip] },
     conflicts: { isBound: () => true },
-    failover: { isElsewhere: () => false },
+    failover: { isHeldElsewhere: () => false },
   };
   readonly entries = new StaleRouteRepair(this.host, { monotonicMs: () => this.nowMs });
   readonly #protocol: string;
@@ -90,7 +90,7 @@ describe('servers that have changed to DR', () => {
   for (const [what, prepare, nowMs = 4000] of [
     ['while the host looks for nothing', ({ host }) => (host.traffic.listUnresolvedNeighbours = () => [])],
     ['while the VIP is not bound', ({ host }) => (host.conflicts.isBound = () => false)],
-    ['while another director has the VIP', ({ host }) => (host.failover.isElsewhere = () => true)],
+    ['while another director has the VIP', ({ host }) => (host.failover.isHeldElsewhere = () => true)],
     ['while they get no clients', (rig) => rig.write(direct, 0)],
     [
       'once they have been added anew',

@@ -15,7 +15,7 @@ function open(addresses: readonly string[] = ['192.0.2.10']) {
     directors: [own, other],
     peers: {
       send: (bytes) => void (world.echoes && (world.heard = bytes)),
-      heard: () => new Map(world.heard === undefined ? [] : [[other, world.heard]]),
+      lastMessagesOf: () => new Map(world.heard === undefined ? [] : [[other, world.heard]]),
     },
     clock: time,
     timers: time,

@@ -76,7 +76,7 @@ class Director {
         timers: time,
         peers: {
           send,
-          heard: () => new Map(),
+          lastMessagesOf: () => new Map(),
           listen: (kind, listener) => void this.listeners.set(kind, listener),
         },
         onWeights: () => {},

@@ -20,7 +20,7 @@ function play(arrivals: readonly number[], outage: number, foreign?: Buffer): re
     const peers = {
       members: { ownIp, count },
       send: (bytes: Buffer) => sent.set(ownIp, bytes),
-      heard: () => new Map(world.delivered.filter(([from]) => from !== ownIp)),
+      lastMessagesOf: () => new Map(world.delivered.filter(([from]) => from !== ownIp)),
     };
     return {
       arrival,

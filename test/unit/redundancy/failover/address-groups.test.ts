@@ -45,8 +45,8 @@ describe('shared addresses', () => {
   it('can be kept from directors without a label, which is a group of its own', () => {
     const allowedNodes = { matchLabels: { rack: 'a' } };
     const groupOf = groupAddresses([pool('p', '192.0.2.0/24', { allowedNodes })], directors, settings);
-    const { preferredDirectors, members, virtualRouterId } = groupOf(vips[0] ?? assert.fail());
-    assert.deepEqual([preferredDirectors, members], [[], ['192.0.2.3', '192.0.2.4']]);
+    const { preferredDirectors, allowedDirectors, virtualRouterId } = groupOf(vips[0] ?? assert.fail());
+    assert.deepEqual([preferredDirectors, allowedDirectors], [[], ['192.0.2.3', '192.0.2.4']]);
     assert.notEqual(virtualRouterId, 77);
     assert.deepEqual(countHomes({ allowedNodes, spread: true }), { '192.0.2.3': 3, '192.0.2.4': 3 });
     const nobody = { matchLabels: { rack: 'b' } };
@@ -56,7 +56,7 @@ describe('shared addresses', () => {
       directors,
       settings,
     );
-    assert.deepEqual(none(vip).members, []);
+    assert.deepEqual(none(vip).allowedDirectors, []);
   });
 
   it('have no home if no node has the label', () => {

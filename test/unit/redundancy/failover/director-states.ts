@@ -73,12 +73,12 @@ export function openDirector(first: State) {
   const weights = new Map<number, number>();
   const router = {
     instances: [instance],
-    configured: [first.process === 'joining' ? { ...instance, addresses: [] } : instance],
+    configuredInstances: [first.process === 'joining' ? { ...instance, addresses: [] } : instance],
     peers: { vrrpInterface },
     joinGuard: { reconcile() {}, isWithheld: () => false },
     keepalived: { isElecting: true, writeWeight: (id, weight) => weights.set(id, weight) },
     policy: { configuration, addressPools: [], findCordon: () => cordon },
-    observeHeld: () => [],
+    observeHeldAddresses: () => [],
   };
   const isDistant = first.place === 'without a subnet';
   let nowMs = 0;
@@ -90,7 +90,7 @@ export function openDirector(first: State) {
       hostNetwork: { observeAddresses: () => host, announceVips() {} },
       clock: { monotonicMs: () => nowMs },
       peers: isDistant
-        ? { send() {}, heard: (kind) => (kind === 'networks' ? reportOfPeer : new Map()) }
+        ? { send() {}, lastMessagesOf: (kind) => (kind === 'networks' ? reportOfPeer : new Map()) }
         : undefined,
     },
   );
@@ -101,7 +101,7 @@ export function openDirector(first: State) {
       nowMs = atMs;
       const facts = describeFacts(state, addresses);
       election.observe(facts, facts.canServe && state.process !== 'behind');
-      election.writeWeights(facts);
+      election.writePriorityWeights(facts);
     },
     /** @param state as keepalived sees it */
     advertise: (state = first): number =>

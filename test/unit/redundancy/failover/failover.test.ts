@@ -63,7 +63,7 @@ describe('a director that shares addresses', () => {
   it('says that it is alone if there is no other one in its network', () => {
     host.push(address('192.0.2.10', 32, vipAddressProtocol));
     const directors = [{ ip: ip('192.0.2.2'), labels: {} }];
-    failover.vips.follow({ directors, addressPools: pools, isComplete: true });
+    failover.vips.updateSharingPolicy({ directors, addressPools: pools, isComplete: true });
     const { isMaster, isAlone, groups } = failover.reconcile(able) ?? {};
     assert.deepEqual([isMaster, isAlone, groups?.flatMap(({ vips }) => vips)], [true, true, ['192.0.2.10']]);
   });
@@ -71,21 +71,29 @@ describe('a director that shares addresses', () => {
   it('knows that no other can serve its routed addresses while a drain goes on', () => {
     const directors = ['192.0.2.2', '192.0.3.2'].map((text) => ({ ip: ip(text), labels: {} }));
     const isLastOf = (count: number): boolean => {
-      failover.vips.follow({ directors: directors.slice(0, count), addressPools: [], isComplete: true });
+      failover.vips.updateSharingPolicy({
+        directors: directors.slice(0, count),
+        addressPools: [],
+        isComplete: true,
+      });
       return failover.mustKeepRoutedVips;
     };
     assert.deepEqual([isLastOf(1), isLastOf(2)], [true, false]);
   });
 
   it('says nothing if no pool asks for it', () => {
-    failover.vips.follow({ directors: [], addressPools: [], isComplete: true });
+    failover.vips.updateSharingPolicy({ directors: [], addressPools: [], isComplete: true });
     assert.equal(failover.reconcile(able), undefined);
   });
 
   it('takes part although another director has the address, and leaves it to a stranger', () => {
     const directors = ['192.0.2.2', '192.0.2.3'].map((text) => ({ ip: ip(text), labels: {} }));
     const others = addressPool('other', { addresses: ['192.0.2.128/25'], announce: {} });
-    failover.vips.follow({ directors, addressPools: [...pools.map(halve), others], isComplete: true });
+    failover.vips.updateSharingPolicy({
+      directors,
+      addressPools: [...pools.map(halve), others],
+      isComplete: true,
+    });
     const holderOf = (text: string, device = 'eth0') =>
       failover.probes.listProbeReplies([{ vip: ip(text), device, announce: true }]).size;
     neighbours = new Map([
@@ -103,7 +111,7 @@ describe('a director that shares addresses', () => {
 it('the packets of a starting VIP stay tracked only while it is to be shared, and nobody has it', (t) => {
   t.mock.method(KeepalivedProcess.prototype, 'ensure', () => {});
   const directors = ['192.0.2.2', '192.0.2.3'].map((text) => ({ ip: ip(text), labels: {} }));
-  failover.vips.follow({ directors, addressPools: pools, isComplete: true });
+  failover.vips.updateSharingPolicy({ directors, addressPools: pools, isComplete: true });
   t.mock.method(failover.vips, 'has', (vip) => vip === '192.0.2.11');
   failover.reconcile({ ...able, startingVips: ['192.0.2.10', '192.0.2.11', '198.51.100.1'] });
   assert.deepEqual(failover.packetRules.pendingVips, ['192.0.2.10']);

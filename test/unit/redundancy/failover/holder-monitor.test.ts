@@ -29,7 +29,7 @@ function watchVips(count: number, { dropsProbes = false } = {}) {
     const reported = new Set<IpAddress>();
     for (let n = 0; n < seconds; n++) {
       watch.watch(bindings);
-      watch.probeRound(replies.splice(0), (nowMs += 1000));
+      watch.runProbeRound(replies.splice(0), (nowMs += 1000));
       for (const { vip } of watch.unheld) reported.add(vip);
     }
     return [...reported];

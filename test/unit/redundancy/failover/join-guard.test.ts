@@ -16,7 +16,8 @@ function join(isJoining = true) {
   });
   guard.noteHeld(held);
   let second = 0;
-  const admit = () => guard.admit([instance], () => isJoining, [gateway])[0].addresses.map(({ ip }) => ip);
+  const admit = () =>
+    guard.withholdAddresses([instance], () => isJoining, [gateway])[0].addresses.map(({ ip }) => ip);
   admit();
   const after = (seconds, role) => {
     for (let count = 0; count < seconds; count++) guard.reconcile(instance, role, 2500, 1000 * second++);
@@ -69,7 +70,7 @@ describe('the wait of a director that joins', () => {
       listProbeReplies: () => new Map(),
     });
     guard.noteHeld(held);
-    guard.admit([instance], () => true, []);
+    guard.withholdAddresses([instance], () => true, []);
     const isWaitingAfter = (role, ...timesMs) => {
       for (const nowMs of timesMs) guard.reconcile(instance, role, 2500, nowMs);
       return guard.isWaiting(77);
@@ -100,12 +101,12 @@ describe('the wait of a director that joins', () => {
     const { guard } = begin();
     const other = { virtualRouterId: 78, addresses: [] };
     guard.noteHeld(free);
-    const [admitted] = guard.admit([instance, other], () => true, []);
+    const [admitted] = guard.withholdAddresses([instance, other], () => true, []);
     assert.deepEqual(
       admitted.addresses.map(({ ip }) => ip),
       [gateway],
     );
-    guard.admit([other], () => true, []);
+    guard.withholdAddresses([other], () => true, []);
     assert.equal(guard.isWaiting(77), false);
   });
 });

@@ -5,7 +5,7 @@ import { NetworkPreference } from '../../../../src/redundancy/failover/election/
 
 const [inside, outside, third] = ['192.0.2.0/24', '198.51.100.0/24', '203.0.113.0/24'];
 const addresses = ['192.0.2.9', '198.51.100.9', '203.0.113.9'].map((ip) => ({ ip, device: 'eth0' }));
-const usual = { health: 0, configured: 0 };
+const usual = { health: 0, configuredPriority: 0 };
 
 /** @returns for each director, whether it yields, and the VIPs whose network only others have */
 function elect(
@@ -48,7 +48,7 @@ test('nobody gives one network up for another', () => {
 });
 
 test('health and written preferences rank higher, and the advice stays', () => {
-  for (const rank of [{ health: -7, configured: 0 }, { health: 0, configured: -1 }, null])
+  for (const rank of [{ health: -7, configuredPriority: 0 }, { health: 0, configuredPriority: -1 }, null])
     assert.deepEqual(elect({ ...edge, rank }, { subnets: [inside] }), ['false', 'false,198.51.100.9']);
 });
 
@@ -70,7 +70,7 @@ test('a director learns which others lack its subnets, but not from a link that 
   });
   const lacking = [{ director: 'director1', vips: ['198.51.100.9'] }];
   assert.deepEqual(
-    all.map((preference) => preference.listDistantPeers(entrant)),
+    all.map((preference) => preference.listPeersWithoutSubnet(entrant)),
     [lacking, [], lacking],
   );
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultFailover, parseDirectorConfiguration } from '#api';
-import { warnOfSettings } from '../../../../src/redundancy/failover/keepalived/setting-warnings.ts';
+import { listSettingWarnings } from '../../../../src/redundancy/failover/keepalived/setting-warnings.ts';
 import { SyncMonitor } from '../../../../src/redundancy/failover/connections/sync-monitor.ts';
 import { asOpenConnection, encodeSyncMessage, parseConnectionEntry } from '#ipvs';
 import { LastMessages } from '../../../../src/redundancy/peers/last-messages.ts';
@@ -80,7 +80,7 @@ describe('a master', () => {
   for (const unheardBeats of [0, 1, 2, 20])
     it(`makes up for a gap as soon as it hears a known director, after ${unheardBeats} beats`, () => {
       const watch = new SyncMonitor();
-      watch.resend();
+      watch.requestTableResend();
       assert.equal(resendsIn(watch, unheardBeats), 0);
       watch.hearDirector(false);
       assert.ok(watch.beat(false));
@@ -118,7 +118,7 @@ describe('synchronizeSourceNAT', () => {
   it('gets a warning while no VIP moves by VRRP', () => {
     const configuration = { ...defaultFailover(), synchronizeSourceNAT: true };
     const reasons = (lacksElection: boolean) =>
-      warnOfSettings(configuration, { addresses: [], addressPools: [], lacksElection }).map(
+      listSettingWarnings(configuration, { addresses: [], addressPools: [], lacksElection }).map(
         ({ reason }) => reason,
       );
     assert.deepEqual([reasons(true), reasons(false)], [['SourceNatNotSynchronized'], []]);

@@ -17,7 +17,7 @@ for (const [what, own, others, isWinning] of [
 ] as const)
   it(what, () => {
     const heard = new Map<unknown, Buffer>([['truncated', Buffer.from('LP\u0001x')]]);
-    const peers = { heard: () => heard, send: (bytes: Buffer) => void heard.set(heard.size, bytes) };
+    const peers = { lastMessagesOf: () => heard, send: (bytes: Buffer) => void heard.set(heard.size, bytes) };
     for (const other of others) new PriorityExchange(peers).announce([other], 0);
     assert.equal(new PriorityExchange(peers).isWinning(own), isWinning);
   });

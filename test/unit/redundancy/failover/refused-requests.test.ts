@@ -22,7 +22,11 @@ function master() {
     setVipLifetime: request('renew'),
     removeAddresses: request('remove'),
   };
-  const router = { peers: {}, configured: [{ virtualRouterId: 1, addresses: [vip] }], observeHeld: () => [] };
+  const router = {
+    peers: {},
+    configuredInstances: [{ virtualRouterId: 1, addresses: [vip] }],
+    observeHeldAddresses: () => [],
+  };
   return { kernel, lifetimes: new AddressLifetimes(router, link, undefined) };
 }
 

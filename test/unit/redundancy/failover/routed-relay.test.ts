@@ -197,11 +197,11 @@ describe('a takeover', () => {
   const readHeld = () => [vip];
   const countPendingSeconds = (restartSeconds: number, elsewhere = [vip]): number => {
     const takeover = new TakeoverWindow();
-    takeover.follow({ held: [], elsewhere }, () => false, -1000);
+    takeover.observeVips({ held: [], elsewhere }, () => false, -1000);
     let second = 0;
     for (; takeover.isPending(readHeld, 1000 * second); second++) {
       const isRestarting = second <= restartSeconds;
-      takeover.follow({ held: [vip], elsewhere: [] }, () => isRestarting, 1000 * second);
+      takeover.observeVips({ held: [vip], elsewhere: [] }, () => isRestarting, 1000 * second);
     }
     return second;
   };

@@ -4,7 +4,7 @@ import { apiVersion, parseDirectorConfiguration } from '#api';
 import { formatCidr } from '#base';
 import { computeUplinks } from '../../../../src/director/host/facts.ts';
 import { encodeSettings, findSettingDifferences } from '../../../../src/director/source/settings-digest.ts';
-import { warnOfSettings } from '#failover';
+import { listSettingWarnings } from '#failover';
 import { addressPool } from '../../balancing/plan/world.ts';
 
 const parse = (failover: object) =>
@@ -75,7 +75,7 @@ it('failover.interfaces places only the addresses that are in no subnet, also on
 it('an adopted address that has become routed gets a warning, unless its pool asks for that', () => {
   const { failover } = configure({ adoptAddresses: [b] });
   const reasonsWith = (spec: object) =>
-    warnOfSettings(failover, {
+    listSettingWarnings(failover, {
       addresses: [{ ip: b, device: 'lvs0' }],
       addressPools: [addressPool('far', { addresses: [`${b}/32`], ...spec })],
       lacksElection: false,

@@ -103,7 +103,7 @@ beforeEach(() => {
 
 describe('an address of a pool with announce.l2', () => {
   it('goes to keepalived, and counts as bound', () => {
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
     assert.match(given ?? '', /192\.0\.2\.10\/32 dev eth0/);
     assert.deepEqual([isOnHost(), isSeen()], [false, true]);
@@ -111,7 +111,7 @@ describe('an address of a pool with announce.l2', () => {
 
   it('is vouched for only while its interface exists', (t) => {
     const ensure = t.mock.method(router.keepalived, 'ensure');
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
     links = [{ name: 'eth0', index: 2 }];
     shared.configure();
@@ -123,15 +123,15 @@ describe('an address of a pool with announce.l2', () => {
 
   it('is bound by a director that has no other one in its network', () => {
     const directors = [peer('192.0.2.2'), peer('203.0.113.3')];
-    shared.follow({ directors, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors, addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
     assert.deepEqual([isOnHost(), given], [true, undefined]);
   });
 
   it('is handed over when a second director comes, and taken back when it goes', () => {
-    shared.follow({ directors: two.slice(0, 1), addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two.slice(0, 1), addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     assert.equal(isSeen(), false, 'so that the next pass binds it');
     shared.bindVips([binding]);
     assert.deepEqual([devices(), given !== undefined], ['lo', true]);
@@ -139,7 +139,7 @@ describe('an address of a pool with announce.l2', () => {
     shared.advanceHandover();
     assert.equal(devices(), 'eth0');
 
-    shared.follow({ directors: two.slice(0, 1), addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two.slice(0, 1), addressPools: l2, isComplete: true });
     time.advance(3000);
     shared.advanceHandover();
     assert.ifError(shared.configure());
@@ -151,7 +151,7 @@ describe('an address of a pool with announce.l2', () => {
 
   it('leaves a director that loses the election, also if its process restarts meanwhile', () => {
     host = [...host, address(vip, 32, vipAddressProtocol)];
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
     shared = open();
     shared.advanceHandover();
@@ -162,9 +162,13 @@ describe('an address of a pool with announce.l2', () => {
   });
 
   it('is given up by a standby when the pool stops sharing, so that it asks the network first', () => {
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
-    const change = shared.follow({ directors: two, addressPools: pools(undefined), isComplete: true });
+    const change = shared.updateSharingPolicy({
+      directors: two,
+      addressPools: pools(undefined),
+      isComplete: true,
+    });
     assert.deepEqual([change?.released, isSeen()], [[vip], false]);
   });
 
@@ -175,7 +179,7 @@ describe('an address of a pool with announce.l2', () => {
         .observeAddresses()
         .flatMap((one) => (one.ip === vip ? one.device : []))
         .join();
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     shared.bindVips([{ ...binding, isDual: true }]);
     shared.bindVips([routed]);
     shared = open();
@@ -188,39 +192,39 @@ describe('an address of a pool with announce.l2', () => {
   });
 
   it('stays shared over a restart while the cluster is not read yet', () => {
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     shared.bindVips([binding]);
     const before = given;
     shared = open();
-    shared.follow({ directors: [], addressPools: [], isComplete: false });
+    shared.updateSharingPolicy({ directors: [], addressPools: [], isComplete: false });
     assert.ifError(shared.configure());
     assert.deepEqual([isSeen(), given], [true, before]);
-    shared.follow({ directors: two, addressPools: l2, isComplete: true });
+    shared.updateSharingPolicy({ directors: two, addressPools: l2, isComplete: true });
     assert.ifError(shared.configure());
     assert.equal(given, before);
   });
 });
 
 it("an address of another pool is the director's own", () => {
-  shared.follow({ directors: two, addressPools: pools(undefined), isComplete: true });
+  shared.updateSharingPolicy({ directors: two, addressPools: pools(undefined), isComplete: true });
   shared.bindVips([binding]);
   assert.deepEqual([isOnHost(), isSeen(), given], [true, true, undefined]);
 });
 
 it('a keeper of routed addresses is elected without a shared address, also after a restart without the cluster', () => {
   const routed = { directors: two, addressPools: pools({ routed: {} }), isComplete: true };
-  shared.follow(routed);
-  router.setRouted(true);
+  shared.updateSharingPolicy(routed);
+  router.setHasRoutedVips(true);
   assert.ifError(shared.configure());
   const before = given;
   assert.match(before ?? '', /^vrrp_instance keeper \{$/m);
   shared = open();
-  shared.follow({ directors: [], addressPools: [], isComplete: false });
-  router.setRouted(false);
+  shared.updateSharingPolicy({ directors: [], addressPools: [], isComplete: false });
+  router.setHasRoutedVips(false);
   assert.ifError(shared.configure());
   assert.equal(given, before);
-  shared.follow({ ...routed, directors: two.slice(0, 1) });
-  router.setRouted(true);
+  shared.updateSharingPolicy({ ...routed, directors: two.slice(0, 1) });
+  router.setHasRoutedVips(true);
   assert.ifError(shared.configure());
   assert.equal(given, undefined, 'a single director');
 });

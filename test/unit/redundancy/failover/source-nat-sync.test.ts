@@ -104,8 +104,8 @@ describe('SNAT state', () => {
     const { world, sync, collect } = setUp();
     world.table = many(1000);
     await collect(vip);
-    sync.repeatAll(true);
-    sync.repeatAll();
+    sync.resendAllEntries(true);
+    sync.resendAllEntries();
     assert.deepEqual(await collect(vip), { newlyEstablished: world.table, others: [] });
     assert.equal(world.largestBatch, 300);
     assert.deepEqual((await collect(vip)).newlyEstablished, []);

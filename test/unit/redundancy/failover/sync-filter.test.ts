@@ -20,7 +20,7 @@ it('the filter of an earlier process stays, and the plan does not see it', async
   const { host, filter } = setUp(filtered);
   assert.deepEqual(filter.observePacketRules(), others);
   assert.equal(filter.observePacketRules(), filter.observePacketRules());
-  filter.keep(['192.0.2.2']);
+  filter.ensureFilter(['192.0.2.2']);
   await setImmediate();
   assert.equal(host.writes, 0);
   await filter.writePacketRules({ ...others, vips: ['192.0.2.11'] });
@@ -33,12 +33,12 @@ it('the filter is written once, repaired, and removed', async () => {
     host.rules = { ...others };
     for (let round = 0; round < 3; round++) {
       filter.observePacketRules();
-      filter.keep(['192.0.2.2']);
+      filter.ensureFilter(['192.0.2.2']);
       await setImmediate();
     }
     assert.deepEqual(host, { rules: filtered, writes });
   }
-  filter.keep(undefined);
+  filter.ensureFilter(undefined);
   assert.deepEqual(host.rules, others);
 });
 
@@ -46,15 +46,15 @@ it('a new sender does not undo a write that is under way', async () => {
   const { host, filter } = setUp(others);
   filter.observePacketRules();
   const written = filter.writePacketRules({ ...others, vips: ['192.0.2.11'] });
-  filter.keep(['192.0.2.2']);
+  filter.ensureFilter(['192.0.2.2']);
   await written;
-  filter.keep(['192.0.2.2']);
+  filter.ensureFilter(['192.0.2.2']);
   assert.deepEqual(host, { rules: { ...filtered, vips: ['192.0.2.11'] }, writes: 2 });
 });
 
 it('the filter writes nothing on a host whose rules the director does not manage', async () => {
   const { host, filter } = setUp(others);
-  filter.keep(['192.0.2.2']);
+  filter.ensureFilter(['192.0.2.2']);
   await setImmediate();
   assert.equal(host.writes, 0);
 });

@@ -30,7 +30,7 @@ it('a director greets the others on time while a large table waits to be sent', 
   });
   t.after(() => session.close());
   bind.mock.calls[0].arguments[2]();
-  const role = { held: new Set([vip]), isVrrpBackup: false, rules: { sourceVips: [vip], claims: [] } };
+  const role = { heldVips: new Set([vip]), isVrrpBackup: false, rules: { sourceVips: [vip], claims: [] } };
   session.reconcile(role);
   nowMs += 2000;
   session.reconcile(role);
