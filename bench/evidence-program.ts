@@ -83,7 +83,7 @@ function startWatch(): EvidenceWatch {
       observeRealServerStats: (service) => client.observeRealServers(service, { stats: true }),
       readConnections: () => undefined,
       observeNeighbours: () => [],
-      listUnresolved: () => [],
+      listUnresolvedNeighbours: () => [],
     },
     load: { read: () => 'quiet' },
     openRing: () => {
@@ -103,7 +103,7 @@ function startWatch(): EvidenceWatch {
     },
     logger,
     transitionLog: new TransitionLog(logger, systemTimers),
-    current: () => ({ desired, host: { table, addresses: [] } }),
+    readCurrentState: () => ({ desired, host: { table, addresses: [] } }),
     onEvidence: ({ proofs }) => void (proven = proofs.size),
   });
   started.start();

@@ -9,7 +9,7 @@ import {
 } from '#cluster';
 import { CheckReferences } from './health/check-references.ts';
 import { createClusterReferenceStore } from './health/reference-store.ts';
-import { cleanUpLocked } from './loop/clean-up.ts';
+import { cleanUpHoldingLock } from './loop/clean-up.ts';
 import { WatchProblemLog } from './source/cluster-health.ts';
 import { clusterKindList, watchClusterKinds, type ClusterKinds } from './source/cluster-kinds.ts';
 import type { DirectorMetrics } from './endpoint/director-metrics.ts';
@@ -23,7 +23,7 @@ import {
 } from './status/director-report.ts';
 import { KubeSource } from './source/kube-source.ts';
 import { LastGoodStore } from './state/last-good.ts';
-import { readLedgerOnly } from './state/ledger.ts';
+import { peekLedger } from './state/ledger.ts';
 import { ControllerMonitor } from './source/controller-monitor.ts';
 import { watchOwnDirector } from './source/own-director.ts';
 import { fetchNodeRole } from './source/own-node.ts';
@@ -91,10 +91,10 @@ export class ClusterDirector {
       connection,
       logger,
       lastGood,
-      onVirtualService: (object) => controllerMonitor.note(object),
+      onVirtualService: (object) => controllerMonitor.recordVersion(object),
       onHealth: (type, health) => {
         watchHealthLog.report(type, health);
-        this.#source.noteHealth();
+        this.#source.noteWatchHealth();
       },
     });
     // The watch of the Director object that represents this node.
@@ -104,10 +104,11 @@ export class ClusterDirector {
       logger,
       onHealth: (health) => {
         watchHealthLog.report(ownDirector.type, health);
-        this.#source.noteHealth();
-        this.#directorObject.noteHealth(health);
+        this.#source.noteWatchHealth();
+        this.#directorObject.noteWatchHealth(health);
       },
-      existedBefore: readLedgerOnly(options.stateDirectory).ledger.maintenance !== undefined,
+      // If the ledger records a maintenance, an earlier process has known the Director object.
+      existedBefore: peekLedger(options.stateDirectory).ledger.maintenance !== undefined,
     });
     this.#source = new KubeSource({
       kinds: this.#kinds,
@@ -141,7 +142,7 @@ export class ClusterDirector {
     for (const kind of clusterKindList(this.#kinds)) kind.start();
     this.#directorObject.start();
     void connection.serverAddress().then(
-      (address) => this.#source.setServerAddresses(address === undefined ? [] : [address]),
+      (address) => this.#source.setApiServerAddresses(address === undefined ? [] : [address]),
       (error: unknown) => logger.error('the credentials for the API server cannot be read', { error }),
     );
     const [role] = await Promise.all([
@@ -304,7 +305,7 @@ export class ClusterDirector {
     if (this.#state.kind === 'active') await this.#state.director.stop();
     this.#peerSecret?.close();
     this.#state = { kind: 'retired', isClean: false };
-    const isClean = await cleanUpLocked({
+    const isClean = await cleanUpHoldingLock({
       ...this.#options,
       isDryRun: false,
       report: (step) => logger.info(step),

@@ -11,16 +11,25 @@ export { recommendConntrackLimit } from './host/conntrack-limit.ts';
 export { computeUplinks } from './host/facts.ts';
 export { iptablesBackendOf } from './host/open-host.ts';
 export { findSettingProblems } from './host/settings-monitor.ts';
-export { extendHistory, noHistory } from './host/uplink-history.ts';
+export { extendUplinkHistory, emptyUplinkHistory } from './host/uplink-history.ts';
 export { cleanUp } from './loop/clean-up.ts';
 export { previewCluster, previewManifests, type PreviewOptions } from './loop/preview.ts';
 export { runClusterDirector } from './run-cluster-director.ts';
-export { requireDirectors, runDirector, type RunningDirector } from './run-director.ts';
+export { requireDirectorAddresses, runDirector, type RunningDirector } from './run-director.ts';
 export { awaitRestart, runStopHooks, type StopHooks } from './scripts/stop-hooks.ts';
-export { readLedgerOnly } from './state/ledger.ts';
+export { peekLedger } from './state/ledger.ts';
 export { describeStatus } from './stats/describe-status.ts';
-export { otherFirewall, type DirectorCondition, type DirectorStatus } from './status/director-status.ts';
-export { clientsFailing, conntrackFull, isEvidenceReason, notObserved } from './status/evidence-status.ts';
+export {
+  otherFirewallReason,
+  type DirectorCondition,
+  type DirectorStatus,
+} from './status/director-status.ts';
+export {
+  clientsFailingReason,
+  conntrackFullReason,
+  isEvidenceReason,
+  notObservedReason,
+} from './status/evidence-status.ts';
 export { readPidNamespace } from './status/pid-namespace.ts';
 export { planWithoutHost, validateManifests } from './validate.ts';
 export { statusFormat } from './status/status-format.ts';

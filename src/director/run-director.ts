@@ -62,7 +62,7 @@ export interface RunningDirector {
  */
 export async function runDirector(options: RunDirectorOptions): Promise<RunningDirector> {
   const { clock, logger, listen, configuration } = options;
-  requireDirectors(configuration);
+  requireDirectorAddresses(configuration);
   const lock = await acquireDirectorLock(options);
   let active: ActiveDirector | undefined;
   const metrics: DirectorMetrics = new Metrics(baseDirectorMetrics);
@@ -86,7 +86,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
     const drainedServers = new DrainedServers(options);
     const source = new ManifestSource({
       drainedServers,
-      folder: openManifestFolder(options.manifestFolder, clock, () => lastGood.listDocuments()),
+      folder: openManifestFolder(options.manifestFolder, clock, () => lastGood.readParseCache()),
       path: options.manifestFolder,
       lastGood,
       configuration: options.configuration,
@@ -95,6 +95,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
       logger,
     });
     const secrets = createFolderReferenceStore(options.configuration.certificateFolder);
+    // The Secrets that health checks refer to. On a standalone host, they are files.
     const references = new CheckReferences({
       store: secrets,
       timers: options.timers,
@@ -114,9 +115,9 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
       isStandalone: true,
       reporting: {
         describeStandalone: () => ({
-          ...watches.roles?.current,
+          ...watches.peerRoles?.current,
           drainedServers: drainedServers.addresses,
-          problems: watches.edits?.problems ?? [],
+          problems: watches.configurationEdits?.problems ?? [],
         }),
       },
     });
@@ -128,7 +129,7 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
     watches = openWatches(options, director, drainedServers);
     return {
       reload: () => {
-        watches.edits?.check();
+        watches.configurationEdits?.check();
         source.refresh();
         director.wake();
       },
@@ -141,14 +142,14 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
           director.wake();
         },
         conditions: () => director.snapshot().conditions,
-        warnBeforeDrain: () => warnBeforeDrain(director, peers, watches.roles),
+        warnBeforeDrain: () => warnBeforeDrain(director, peers, watches.peerRoles),
         hasSuccessor: () => peers?.hasSuccessor === true && hasMovableVips(director),
         explainWeights: (key) => director.explainWeights(key),
       },
       stop: async () => {
         peers?.close();
-        watches.roles?.close();
-        watches.edits?.close();
+        watches.peerRoles?.close();
+        watches.configurationEdits?.close();
         source.close();
         await director.stop();
         await close();
@@ -161,10 +162,13 @@ export async function runDirector(options: RunDirectorOptions): Promise<RunningD
 }
 
 /**
- * Returns the directors that a configuration for manifests lists, or undefined without failover.
+ * Returns the addresses in `failover.directors`, which a standalone director needs for failover.
+ * @returns undefined without failover
  * @throws LvsError LVS_CONFIG_INVALID
  */
-export function requireDirectors({ failover }: DirectorConfiguration): readonly IpAddress[] | undefined {
+export function requireDirectorAddresses({
+  failover,
+}: DirectorConfiguration): readonly IpAddress[] | undefined {
   if (failover === undefined || failover.directors !== undefined) return failover?.directors;
   throw new LvsError('LVS_CONFIG_INVALID', 'failover.directors is missing in the director configuration.', {
     hint: 'List the address of each director, this one included. If there is no other, remove "failover".',
@@ -176,8 +180,8 @@ export function requireDirectors({ failover }: DirectorConfiguration): readonly 
  * status.
  */
 interface StandaloneWatches {
-  readonly roles?: PeerRoles | undefined;
-  readonly edits?: ConfigurationMonitor | undefined;
+  readonly peerRoles?: PeerRoles | undefined;
+  readonly configurationEdits?: ConfigurationMonitor | undefined;
 }
 
 function openWatches(
@@ -208,10 +212,11 @@ function openWatches(
   const findOwnAddress = (): IpAddress | undefined =>
     director.snapshot().lastReconcile?.host.addresses.find(({ ip }) => directors?.includes(ip))?.ip;
   return {
-    roles:
+    peerRoles:
       directors &&
       new PeerRoles({ ...options, directors, peers: director.peers, describeSelf, findOwnAddress, onChange }),
-    edits: file === undefined ? undefined : new ConfigurationMonitor({ ...options, file, onChange }),
+    configurationEdits:
+      file === undefined ? undefined : new ConfigurationMonitor({ ...options, file, onChange }),
   };
 }
 

@@ -112,8 +112,9 @@ function listRejections(
     knownConfiguration !== undefined &&
     describeFailover(knownConfiguration) !== undefined &&
     knownConfiguration.failover?.synchronizeConnections === true;
-  // The kernel allows no servers of another IP family than their VIP's beside sync daemons (`warnOfMixedFamilies`). Notes
-  // are added for NAT servers that several virtual ports share, and for health checks that cover several ports.
+  // Three checks add to the rejections of the plan. With connection sync, servers of another IP family than their VIP's
+  // get a warning, because the kernel allows either such servers or sync daemons. NAT servers that several virtual
+  // ports share get a note, and so do health checks that cover several ports.
   const problems = [
     ...desired.rejections,
     ...(hasSync ? warnOfMixedFamilies(desired) : []).map((problem) => ({

@@ -339,7 +339,7 @@ onRealServer(
       await applyAll(server, [roleBinding(namespace)]);
       await until('both are read', async () => Promise.resolve(references.problems.length === 0));
       const refs = { caBundleRef: refers.caBundle, clientCertificateRef: refers.clientCertificate };
-      const { tls } = references.fill(specOf({ smtp: { startTls: refs } }), namespace);
+      const { tls } = references.fillReferences(specOf({ smtp: { startTls: refs } }), namespace);
       assert.equal(tls?.fetched?.clientCertificate?.key, pair.key);
       references.close();
       for (const type of [secretType, configMapType]) {

@@ -202,7 +202,7 @@ test('local routes and the paths to local pods are restored, until they are no l
   t.after(() => link.close());
   const restore = () => inNetns(loadLibc(), host.netnsPath, () => link.routingGuard.restore());
   const paths = new NodePathReconciler(link, new RecordingLogger());
-  paths.keep(
+  paths.ensureDevices(
     {
       uplink: 'eth0',
       hardwareAddress,
@@ -218,7 +218,7 @@ test('local routes and the paths to local pods are restored, until they are no l
     'route to 203.0.113.1 in table 255',
     'route to 203.0.113.77 in table 254',
   ]);
-  paths.keep(undefined, []);
+  paths.ensureDevices(undefined, []);
   link.keepLocalRoutes([]);
   await host.ip(['link del lvs-out']);
   assert.deepEqual(restore(), []);

@@ -74,7 +74,7 @@ export class DirectorProcess {
     this.source = openSource({ lastGood: lastGood.load(), onChange: () => this.#agent.wake() });
     this.prober = new ModelProber(probe, { logger, onCheckStatesChanged: () => this.#agent.wake('health') });
     this.health = new DirectorHealth({
-      checkStates: this.prober.checker,
+      checker: this.prober.checker,
       nowMs: clock.wallMs,
       wallMs: clock.wallMs,
       wasIsolated: files.wasIsolated,

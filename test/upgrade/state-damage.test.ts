@@ -6,7 +6,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import type { Logger } from '#base';
 import { LastGoodStore } from '../../src/director/state/last-good.ts';
-import { LedgerStore, emptyLedger, readLedgerOnly } from '../../src/director/state/ledger.ts';
+import { LedgerStore, emptyLedger, peekLedger } from '../../src/director/state/ledger.ts';
 import { StatusFile } from '../../src/director/status/status-file.ts';
 import { readInstances } from '../../src/redundancy/failover/keepalived/keepalived-configuration.ts';
 import { systemTimers } from '#kube';
@@ -29,7 +29,7 @@ type Open = (stateDirectory: string, logger: Logger) => unknown;
 const files: Readonly<Record<string, { readonly owner: Open; readonly reader?: Open }>> = {
   'ledger.json': {
     owner: (state, logger) => logger.warn(new LedgerStore(state).read().damage ?? ''),
-    reader: (state, logger) => logger.warn(readLedgerOnly(state).damage ?? ''),
+    reader: (state, logger) => logger.warn(peekLedger(state).damage ?? ''),
   },
   'last-good.json': {
     owner: (state, logger) => new LastGoodStore(state, logger).load(),
@@ -131,7 +131,7 @@ describe('damaged state', () => {
       const body = JSON.stringify(JSON.parse(copy.read('ledger.json')).body).replace(from, to);
       const checksum = `sha256:${createHash('sha256').update(body).digest('hex')}`;
       copy.write('state/ledger.json', `{"schemaVersion":1,"checksum":"${checksum}","body":${body}}`);
-      const { ledger, damage } = readLedgerOnly(copy.state);
+      const { ledger, damage } = peekLedger(copy.state);
       assert.deepEqual(ledger, emptyLedger);
       assert.match(damage ?? '', reason);
     });

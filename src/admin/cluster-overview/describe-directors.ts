@@ -6,7 +6,7 @@ import {
   listVipsOrNetworks,
   readRankReason,
 } from '#api';
-import { clientsFailing } from '#director';
+import { clientsFailingReason } from '#director';
 import type { DirectorOverview, ExplainedState, ReportedProblem, ServiceOnDirector } from '#overview';
 import { conditionOf, stateOf, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, VirtualServiceRecord } from './records.ts';
@@ -66,7 +66,7 @@ export function problemsOfDirector({
     ? []
     : conditions.filter(
         (condition) =>
-          condition !== ready && isFaultCondition(condition) && condition.reason !== clientsFailing,
+          condition !== ready && isFaultCondition(condition) && condition.reason !== clientsFailingReason,
       );
   // The reason Incomplete only points to the other conditions, so it is left out if one of them is reported.
   const isReadyRedundant = ready?.reason === 'Incomplete' && faults.length > 0;

@@ -1,5 +1,5 @@
 import { formatCount, lookUpReason, objectKey } from '#base';
-import { conntrackFull, isEvidenceReason, notObserved, type DirectorStatus } from '#director';
+import { conntrackFullReason, isEvidenceReason, notObservedReason, type DirectorStatus } from '#director';
 import { error, ok, skipped, warning, type CheckOutcome } from './finding.ts';
 import { readRunningStatus } from './running-status.ts';
 import { hasNetAdmin, type CheckContext } from './check-context.ts';
@@ -21,10 +21,10 @@ export function checkClients(context: CheckContext): readonly CheckOutcome[] {
 function describeClients({ virtualServices, problems, conditions }: DirectorStatus): readonly CheckOutcome[] {
   const faults = [
     ...conditions
-      // `notObserved` is the reason that a director gives if it cannot sample the clients' traffic.
-      .filter(({ reason }) => reason === conntrackFull || reason === notObserved)
+      // `notObservedReason` is the reason that a director gives if it cannot sample the clients' traffic.
+      .filter(({ reason }) => reason === conntrackFullReason || reason === notObservedReason)
       .map(({ reason, message }) =>
-        (reason === notObserved ? warning : error)(message, lookUpReason(reason).remedy ?? ''),
+        (reason === notObservedReason ? warning : error)(message, lookUpReason(reason).remedy ?? ''),
       ),
     ...problems
       .filter(

@@ -1,5 +1,5 @@
 import { formatObjectRef } from '#api';
-import { extendHistory, noHistory, planWithoutHost, readLedgerOnly } from '#director';
+import { extendUplinkHistory, emptyUplinkHistory, planWithoutHost, peekLedger } from '#director';
 import { inspectFirewalls, warnOfFirewall, type inspectIptables } from '#host-network';
 import { observeNetwork } from './check-network.ts';
 import { warning, type CheckOutcome } from './finding.ts';
@@ -18,10 +18,10 @@ export function checkFirewall(
 ): readonly CheckOutcome[] {
   if (![firewalls, otherFirewalls?.firewalls ?? {}].flatMap(Object.values).some(Boolean)) return [];
   const planned =
-    resources && planWithoutHost(resources, configuration, readLedgerOnly(stateDirectory).ledger.allocations);
+    resources && planWithoutHost(resources, configuration, peekLedger(stateDirectory).ledger.allocations);
   const servicePlans = [...(planned?.acceptedServices.plans.values() ?? [])];
   // A director remembers which interfaces it has seen. A single check has only the present ones.
-  const interfaces = extendHistory(noHistory, observeNetwork(), configuration);
+  const interfaces = extendUplinkHistory(emptyUplinkHistory, observeNetwork(), configuration);
   const firewallAnalysis = inspectFirewalls(firewalls, {
     ...interfaces,
     otherBackendFirewalls: otherFirewalls,

@@ -1,4 +1,4 @@
-import { iptablesBackendOf, otherFirewall } from '#director';
+import { iptablesBackendOf, otherFirewallReason } from '#director';
 import { inspectIptables, warnOfUnreadableTable, type NetfilterBackend } from '#host-network';
 import { checkFirewall } from './check-firewall.ts';
 import { modulesNotFound } from './check-kernel.ts';
@@ -65,8 +65,9 @@ export function checkIptables(context: CheckContext): readonly CheckOutcome[] {
 /** Whether a director runs, and none of its conditions says that another firewall blocks clients. */
 function directorSeesNoBlocking({ stateDirectory }: CheckContext): boolean {
   return (
-    readRunningStatus(stateDirectory).value?.conditions.every(({ reason }) => reason !== otherFirewall) ===
-    true
+    readRunningStatus(stateDirectory).value?.conditions.every(
+      ({ reason }) => reason !== otherFirewallReason,
+    ) === true
   );
 }
 

@@ -1,5 +1,5 @@
 import { formatCidr } from '#base';
-import { computeUplinks, findSettingProblems, requireDirectors } from '#director';
+import { computeUplinks, findSettingProblems, requireDirectorAddresses } from '#director';
 import { findVrrpInterface, assertSameNetwork } from '#failover';
 import {
   openHostNetwork,
@@ -73,7 +73,7 @@ export function checkFailover(
   { configuration, resources }: CheckContext,
   { addresses }: Network,
 ): readonly CheckOutcome[] {
-  const directors = requireDirectors(configuration);
+  const directors = requireDirectorAddresses(configuration);
   if (directors === undefined) return [ok('Not configured. This director serves alone.')];
   const vrrpInterface = findVrrpInterface(directors, addresses);
   const addressPools = resources?.addressPools ?? [];

@@ -44,7 +44,7 @@ export interface CountersSource {
   readonly reports: readonly PolledServerReport[];
   readonly syncGroup?: string | undefined;
   /** Returns the last health check result of a real server, keyed by `formatEntry`. */
-  readonly recordOf: (entry: string) => Pick<ProbeRecord, 'outcome' | 'latencyMs'> | undefined;
+  readonly probeRecordOf: (entry: string) => Pick<ProbeRecord, 'outcome' | 'latencyMs'> | undefined;
 }
 
 /**
@@ -71,7 +71,7 @@ export function countersPage(node: string, read: () => Promise<CountersSource> |
 
 export function computeCounters(
   node: string,
-  { traffic, reports, recordOf, syncGroup }: CountersSource,
+  { traffic, reports, probeRecordOf, syncGroup }: CountersSource,
 ): CountersDocument {
   const { bootId, wallMs, monotonicMs } = traffic;
   const byOwner = new Map<string, Map<string, RealServerCounters>>();
@@ -84,7 +84,7 @@ export function computeCounters(
       sum[2] += Number(stats?.connections ?? 0n);
       sum[3] += connections.active;
       sum[4] += connections.inactive;
-      const { outcome, latencyMs } = recordOf(formatEntry(service, realServer)) ?? {};
+      const { outcome, latencyMs } = probeRecordOf(formatEntry(service, realServer)) ?? {};
       if (outcome === 'passed' && latencyMs !== undefined)
         sum[5] = Math.max(sum[5] ?? 0, Math.round(10 * latencyMs) / 10);
       sums.set(realServer, sum);

@@ -39,7 +39,7 @@ export function openDirectorEndpoint(options: DirectorEndpointOptions): Promise<
   const readiness = (): readonly HealthCheck[] => [
     { name: 'first-pass', problem: isReady() ? undefined : 'the first full reconcile has not finished yet' },
     checkMaintenance(director()),
-    ...ifFailing('fitness', director()?.fitness?.unfit?.message),
+    ...ifFailing('fitness', director()?.fitness?.unfitProblem?.message),
   ];
   return openProcessEndpoint({
     ...options,

@@ -65,10 +65,10 @@ function provideReconcileMetrics(
     (snapshot?.conditions ?? []).map(({ type, status }) => [{ type }, status === 'True' ? 1 : 0]),
   );
   metrics.provide('lvs_director_owner', () => {
-    const { network, groups = [] } = snapshot?.lastReconcile?.failover ?? {};
+    const { network, groups: vrrpInstances = [] } = snapshot?.lastReconcile?.failover ?? {};
     // A director without a VRRP network shares no VIPs.
     if (network === undefined) return [];
-    return groups.map(({ virtualRouterId, isMaster }) => [
+    return vrrpInstances.map(({ virtualRouterId, isMaster }) => [
       { network, virtual_router: String(virtualRouterId) },
       isMaster ? 1 : 0,
     ]);
@@ -100,7 +100,7 @@ function provideReconcileMetrics(
   // Objects that are missing from the source, and are kept until a second read confirms their removal.
   metrics.provideValue(
     'lvs_director_held_removals',
-    fromLastReconcile(({ view }) => view.heldRemovals),
+    fromLastReconcile(({ sourceSnapshot: sourceObjects }) => sourceObjects.heldRemovals),
   );
   metrics.provide('lvs_director_contested_vips', () =>
     snapshot?.lastReconcile === undefined
@@ -163,12 +163,12 @@ function provideEvidenceMetrics(metrics: DirectorMetrics, director: DirectorMetr
  * address, and `left` if it leaves it to the other host.
  */
 function listAddressConflicts({
-  contested,
+  contestedVips,
   desired,
   failover,
 }: ReconcileResult): readonly { readonly state: string }[] {
   const wanted = new Set([...desired.vips.map(({ vip }) => vip), ...(failover?.gatewayAddresses ?? [])]);
-  return contested
+  return contestedVips
     .filter(({ ip }) => wanted.has(ip))
     .map(({ isHeld }) => ({ state: isHeld ? 'bound' : 'left' }));
 }

@@ -33,7 +33,7 @@ export interface TrafficReaderOptions {
 }
 
 /** Requests within this time share one reading. The kernel updates its counters only every two seconds. */
-const freshMs = 500;
+const maxSnapshotAgeMs = 500;
 
 /**
  * Reads the traffic counters of this director's services from the kernel on request. A table of 10,000 real servers
@@ -54,7 +54,7 @@ export class TrafficReader {
   /** @throws LvsError when the kernel cannot be read */
   read(): Promise<TrafficSnapshot> {
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.#last !== undefined && nowMs - this.#last.monotonicMs < freshMs)
+    if (this.#last !== undefined && nowMs - this.#last.monotonicMs < maxSnapshotAgeMs)
       return Promise.resolve(this.#last);
     this.#running ??= this.#read().finally(() => {
       this.#running = undefined;

@@ -41,12 +41,12 @@ export class CapacityWatch {
     const { traffic, files, conntrackLimit } = this.#options;
     const recommendedLimit =
       conntrack !== undefined && index.desired.services.size > 0 ? conntrackLimit.raiseIfLow() : undefined;
-    // An upper bound: there cannot be more open connections than IPVS has accepted in total.
-    const maxConnections = Math.max(
+    // There cannot be more open connections than IPVS has accepted in total.
+    const connectionsUpperBound = Math.max(
       this.#lastCount.connections,
       readTotalConnections(files.readStats() ?? ''),
     );
-    if (maxConnections >= minConnectionsToCount && nowMs - this.#countedMs >= countIntervalMs) {
+    if (connectionsUpperBound >= minConnectionsToCount && nowMs - this.#countedMs >= countIntervalMs) {
       this.#countedMs = nowMs;
       const counts = traffic.readConnections() ?? new Map<string, never>();
       this.#lastCount = {

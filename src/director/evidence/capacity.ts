@@ -99,7 +99,8 @@ export function findBusiestSourcePorts(
     const { active = 0, inactive = 0 } = counts.get(procServiceName(service.key)) ?? {};
     if (active + inactive < minConnectionsToCount || !index.hasSourceNat(service)) continue;
     const protocol = index.protocolOf(service) ?? 'TCP';
-    // The VIP, if it is itself the source address of the SNAT connections. Its own ports are then not available.
+    // The VIP, if SNAT uses it as the source address of these connections. The ports that services claim on it are then
+    // not available as source ports.
     const sourceVip =
       protocol === 'TCP'
         ? index

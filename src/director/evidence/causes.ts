@@ -3,7 +3,7 @@ import type { IpFamily } from '#base';
 import type { KernelForwardingMethod } from '#ipvs';
 
 /** What a director has observed of a real server that fails to serve its clients. */
-export interface FaultFacts {
+export interface FaultObservations {
   readonly reason: ClientFault;
   readonly method: KernelForwardingMethod | 'SNAT';
   readonly family: IpFamily;
@@ -26,7 +26,7 @@ export interface FaultFacts {
  * Returns the part of a message that explains a fault. It names a cause only if that was observed. Otherwise it lists
  * what to check, by the symptom and the forwarding method alone.
  */
-export function describeCauses(facts: FaultFacts): string {
+export function describeCauses(facts: FaultObservations): string {
   return (
     findObservedCause(facts) ??
     `${facts.portProbe === undefined ? '' : probeSentences[facts.portProbe]}Check ${listThingsToCheck(facts)}.`
@@ -47,7 +47,7 @@ function findObservedCause({
   isUnresolved,
   isFiltered,
   areRepliesStuck,
-}: FaultFacts): string | undefined {
+}: FaultObservations): string | undefined {
   if (reason === 'NoResponse' && isOnePacket)
     return 'onePacket keeps IPVS from translating responses. Turn it off.';
   if (isUnresolved)
@@ -64,7 +64,7 @@ function findObservedCause({
   return undefined;
 }
 
-function listThingsToCheck({ reason, method, isForNetworks, isPod }: FaultFacts): string {
+function listThingsToCheck({ reason, method, isForNetworks, isPod }: FaultObservations): string {
   if (reason === 'ResponsesStalled') return 'the MTUs on the path to the clients, and that ICMP errors pass';
   if (reason === 'EmptyResponses')
     return "the application's log, any proxy in front of it, and the MTUs on the path";

@@ -9,7 +9,7 @@ import {
   type Proof,
   type ServerFault,
 } from './evidence.ts';
-import type { FaultFacts } from './causes.ts';
+import type { FaultObservations } from './causes.ts';
 import type { Finding } from './findings.ts';
 import { familyOf, getsClients, type ServiceIndex } from './service-index.ts';
 import type { TrafficWatch } from './traffic-watch.ts';
@@ -24,9 +24,9 @@ export interface EvidenceSources {
   /** Whether the server does not reply to ARP or neighbour discovery. */
   readonly isUnresolved: (rip: IpAddress) => boolean;
   /** The services in which a server has weight 0 because it refuses connections. @default none */
-  readonly refusing?: ReadonlyMap<string, unknown> | undefined;
+  readonly servicesWithRefusals?: ReadonlyMap<string, unknown> | undefined;
   /** The faults that are reported now, by service. */
-  readonly reported: ReadonlyMap<string, readonly ServerFault[]>;
+  readonly reportedFaults: ReadonlyMap<string, readonly ServerFault[]>;
 }
 
 /**
@@ -38,7 +38,7 @@ const recentlyServedMs = 60_000;
  * A stand-in is a probe that imitates a client, by connecting from the VIP. At most this many servers of a service get
  * one.
  */
-const maxStandIns = 3;
+const maxStandInProbes = 3;
 
 /**
  * Combines sampled traffic and probes into the faults of real servers, and into proofs that VirtualServices serve their
@@ -51,7 +51,7 @@ export function collectEvidence(
 ): Omit<Evidence, 'capacity' | 'fullServers' | 'isConntrackFull'> {
   const { services, vipProbes = [] } = sources.index.desired;
   const { samplingProblem } = sources.traffic;
-  const probed = new Set(vipProbes.map(({ service }) => service));
+  const servicesWithVipProbes = new Set(vipProbes.map(({ service }) => service));
   const proofs = new Map<string, Proof>();
   const servers: ServerFault[] = [];
   // The services whose clients arrive at this host, and do not get as far as IPVS.
@@ -60,9 +60,10 @@ export function collectEvidence(
     // A service with `isForProbes` only forwards probes to one real server, and has no clients.
     if (service.isForProbes === true) continue;
     const record = sources.traffic.recordOf(key);
-    if ((record?.findings.size ?? 0) > 0 || probed.has(key))
+    if ((record?.findings.size ?? 0) > 0 || servicesWithVipProbes.has(key))
       servers.push(...listFaults(key, service, sources, nowMs));
-    if (sources.refusing?.has(key) === true) servers.push(...listRefusingFaults(key, service, sources));
+    if (sources.servicesWithRefusals?.has(key) === true)
+      servers.push(...listRefusingFaults(key, service, sources));
     if (record?.isUnreached === true && [...service.realServers.values()].some(getsClients))
       unreached.push(service.key.kind === 'address' ? key : sources.index.describeAddresses(service));
     const proof =
@@ -77,7 +78,7 @@ export function collectEvidence(
     servers,
     services: describeFaults(servers),
     proofs,
-    unreached: unreached.slice(0, maxNamedInMessage),
+    servicesBlockedBeforeIpvs: unreached.slice(0, maxNamedInMessage),
     samplingProblem,
   };
 }
@@ -100,11 +101,11 @@ function listFaults(
   sources: EvidenceSources,
   nowMs: number,
 ): readonly ServerFault[] {
-  const { index, traffic, prober, reported } = sources;
+  const { index, traffic, prober, reportedFaults } = sources;
   const { findings, servedAtMs = -Infinity, hasLostClients = false } = traffic.recordOf(key) ?? {};
   const serving = [...service.realServers].filter(([, server]) => getsClients(server));
   const doStandInsFail = serving
-    .slice(0, maxStandIns)
+    .slice(0, maxStandInProbes)
     .every(([name]) => (prober.standInResultOf(key, name) ?? 'open') !== 'open');
   const faults = serving.flatMap(([realServer, server], position) => {
     const finding = findings?.get(realServer);
@@ -113,25 +114,28 @@ function listFaults(
       finding?.fault ??
       (isProbeFailed && nowMs - servedAtMs > recentlyServedMs ? 'VipProbeFailed' : undefined);
     if (reason === undefined || service.ignoredClientFaults?.includes(reason)) return [];
-    const facts: FaultFacts = { reason, ...gatherFacts({ key, service, realServer, server }, sources) };
+    const facts: FaultObservations = {
+      reason,
+      ...gatherObservations({ key, service, realServer, server }, sources),
+    };
     const isConfirmed =
       isProbeFailed ||
       (!index.hasPortRange(service) &&
         isNatFaultConfirmed(facts, { hasLostClients, doStandInsFail, servedAtMs }));
-    const needsStandIn = hasLostClients && facts.method === 'NAT' && position < maxStandIns;
-    const before = reported.get(key)?.find((fault) => fault.realServer === realServer)?.extent;
+    const needsStandIn = hasLostClients && facts.method === 'NAT' && position < maxStandInProbes;
+    const reportedExtent = reportedFaults.get(key)?.find((fault) => fault.realServer === realServer)?.extent;
     return [
       {
         realServer,
         facts,
-        extent: finding && stabiliseExtent(before, finding),
+        extent: finding && stabiliseExtent(reportedExtent, finding),
         standIn: needsStandIn ? planStandIn(service, server, sources) : undefined,
         isCertain: isConfirmed && (finding?.share ?? 1) === 1,
       },
     ];
   });
   const isOutage = faults.length === serving.length && faults.every(({ isCertain }) => isCertain);
-  return faults.map(({ realServer, facts, extent, standIn }) => ({
+  return faults.map(({ realServer, facts, extent, standIn: clientLikeProbeTarget }) => ({
     object: service.owner,
     service: key,
     clientTarget: service.key.kind === 'address' ? key : index.describeAddresses(service),
@@ -139,7 +143,7 @@ function listFaults(
     reason: facts.reason,
     facts,
     extent,
-    standIn,
+    clientLikeProbeTarget,
     isOutage,
   }));
 }
@@ -159,24 +163,31 @@ function listRefusingFaults(
     // `Lasting` means that the server has refused connections for long enough to be reported.
     if (server.refusal !== 'Lasting') return [];
     const facts = {
-      ...gatherFacts({ key, service, realServer, server }, sources),
+      ...gatherObservations({ key, service, realServer, server }, sources),
       reason,
       portProbe: 'closed',
     } as const;
-    return { ...common, realServer, facts, extent: undefined, standIn: undefined, isTakenOut: true };
+    return {
+      ...common,
+      realServer,
+      facts,
+      extent: undefined,
+      clientLikeProbeTarget: undefined,
+      isTakenOut: true,
+    };
   });
 }
 
 /**
- * Plans a stand-in: a probe from the VIP to a NAT server. Like a reply to a client, its reply needs the server's route
- * to other networks. The reply counts only if it arrives on the interface that leads to the server, because a wrong
- * gateway would deliver it to the uplink.
+ * Plans a stand-in: a probe from the VIP to a NAT server. The server's reply to it needs a route to other networks, as
+ * a reply to a client does. The reply counts only if it arrives on the interface that leads to the server, because a
+ * wrong gateway would deliver it to the uplink.
  */
 function planStandIn(
   service: DesiredVirtualService,
   { key: { rip, port } }: DesiredRealServer,
   { index, listNeighbours }: EvidenceSources,
-): ServerFault['standIn'] {
+): ServerFault['clientLikeProbeTarget'] {
   const [listener] = index.listenersOf(service);
   if (listener?.vip === undefined || index.protocolOf(service) === 'SCTP' || index.hasPortRange(service))
     return undefined;
@@ -191,12 +202,12 @@ function planStandIn(
 
 /**
  * Whether the director's own probes confirm that a NAT server fails all clients. Failing clients alone prove no outage,
- * because a server may ban any number of them, even after it has served them. Failing probes alone prove none, because
- * a firewall may admit only clients. Both together do.
- * @param observed its `hasLostClients` is whether clients that the service has served before fail now
+ * because a server may ban any number of clients, even after it has served them. Failing probes alone prove no outage
+ * either, because a firewall may admit only clients. Both together do.
+ * @param observed `hasLostClients` says whether clients that the service has served before fail now
  */
 function isNatFaultConfirmed(
-  { reason, method, portProbe, isFiltered }: FaultFacts,
+  { reason, method, portProbe, isFiltered }: FaultObservations,
   observed: {
     readonly hasLostClients: boolean;
     readonly doStandInsFail: boolean;
@@ -216,7 +227,7 @@ function isNatFaultConfirmed(
   );
 }
 
-function gatherFacts(
+function gatherObservations(
   {
     key,
     service,
@@ -229,7 +240,7 @@ function gatherFacts(
     readonly server: DesiredRealServer;
   },
   { index, traffic, prober, isUnresolved }: EvidenceSources,
-): Omit<FaultFacts, 'reason'> {
+): Omit<FaultObservations, 'reason'> {
   const { areRepliesStuck = false, isFiltered = false } =
     traffic.recordOf(key)?.findings.get(realServer) ?? {};
   const { forwarding } = server.config;
@@ -250,7 +261,7 @@ function gatherFacts(
 }
 
 /**
- * The extent of a fault says which clients fail, and what share. This keeps the reported figures while they are roughly
+ * Returns the extent of a fault: which clients fail, and what share. The reported extent is kept while it is roughly
  * right, because each change is written to the API server.
  */
 function stabiliseExtent(

@@ -6,7 +6,7 @@ import {
   listFailed,
   type Trial,
 } from './failing-run.ts';
-import { findingMs, type Finding } from './findings.ts';
+import { findingLifetimeMs, type Finding } from './findings.ts';
 import type { CounterGrowth } from './server-counters.ts';
 
 /** The size of the IP and UDP headers together. IP and ICMP headers have the same size. */
@@ -19,9 +19,9 @@ const windowMs = 30_000;
 /**
  * What the counters of IPVS show about the NAT servers of a UDP service, which has no handshakes to sample. Requests
  * and responses are counted as trials, each served or not. A server with enough failed trials gets a finding, which
- * reports its fault until `findingMs` pass without another failure.
+ * reports its fault until `findingLifetimeMs` pass without another failure.
  */
-export class DatagramRecord {
+export class DatagramEvidence {
   /** The current finding of each server that has one. */
   readonly findings = new Map<string, Finding>();
   // When the counters last showed a server responding to at least half of its datagrams.
@@ -32,7 +32,8 @@ export class DatagramRecord {
 
   /**
    * Evaluates how much the IPVS counters of one server have grown since the last reading.
-   * @param service its `responds` is whether the port or the health check shows that every request gets a response
+   * @param service `service.responds` is true if every request should get a response, to judge by the port or the
+   * health check
    */
   add(
     server: string,
@@ -92,7 +93,7 @@ export class DatagramRecord {
 
   expire(nowMs: number, getsClients: (server: string) => boolean): void {
     for (const [server, { lastMs }] of this.findings)
-      if (nowMs - lastMs > findingMs || !getsClients(server)) this.findings.delete(server);
+      if (nowMs - lastMs > findingLifetimeMs || !getsClients(server)) this.findings.delete(server);
     for (const [server, trials] of this.#trials)
       if (trials.every(({ atMs }) => nowMs - atMs > windowMs)) this.#trials.delete(server);
   }

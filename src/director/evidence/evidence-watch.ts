@@ -16,12 +16,12 @@ import { VipProber } from './vip-prober.ts';
 export interface EvidenceWatchOptions extends CapacityWatchOptions, TrafficWatchOptions {
   readonly traffic: CapacityWatchOptions['traffic'] &
     TrafficWatchOptions['traffic'] &
-    Pick<HostTraffic, 'listUnresolved'>;
+    Pick<HostTraffic, 'listUnresolvedNeighbours'>;
   readonly timers: Timers;
   readonly logger: Logger;
   readonly transitionLog: TransitionLog;
   /** Returns the desired state with health applied and the host's state, or undefined before the first reconcile. */
-  readonly current: () =>
+  readonly readCurrentState: () =>
     | {
         readonly desired: DesiredState;
         readonly host: Pick<HostState, 'table' | 'addresses'>;
@@ -43,7 +43,7 @@ const conntrackFullMs = 20_000;
  */
 export class EvidenceWatch {
   readonly #options: EvidenceWatchOptions;
-  readonly #traffic: TrafficWatch;
+  readonly #trafficWatch: TrafficWatch;
   readonly #prober: VipProber;
   readonly #capacityWatch: CapacityWatch;
   /** The real servers that are at their `upperThreshold`. */
@@ -54,13 +54,13 @@ export class EvidenceWatch {
   #evidence = noEvidence;
   #conntrack: ConntrackReading | undefined;
   #conntrackFullUntilMs = -Infinity;
-  #cancel = (): void => {};
+  #cancelTimer = (): void => {};
   #lastReadMs = -Infinity;
 
   constructor(options: EvidenceWatchOptions) {
     this.#options = options;
     const { timers, logger } = options;
-    this.#traffic = new TrafficWatch(options);
+    this.#trafficWatch = new TrafficWatch(options);
     this.#capacityWatch = new CapacityWatch(options);
     const onCheckStatesChanged = (): void => this.#logErrors(() => this.#publish());
     this.#prober = new VipProber(
@@ -80,13 +80,13 @@ export class EvidenceWatch {
   }
 
   async stop(): Promise<void> {
-    this.#traffic.close();
-    this.#cancel();
+    this.#trafficWatch.close();
+    this.#cancelTimer();
     await this.#prober.close();
   }
 
   #schedule(delayMs: number): void {
-    this.#cancel = this.#options.timers.after(delayMs, () =>
+    this.#cancelTimer = this.#options.timers.after(delayMs, () =>
       this.#schedule(this.#logErrors(() => this.#read()) ?? 1000),
     );
   }
@@ -106,7 +106,7 @@ export class EvidenceWatch {
 
   /** @returns the time until the next call */
   #read(): number | undefined {
-    const current = this.#options.current();
+    const current = this.#options.readCurrentState();
     if (current === undefined) return undefined;
     const { desired, host } = current;
     const nowMs = this.#options.clock.monotonicMs();
@@ -121,14 +121,14 @@ export class EvidenceWatch {
         desired,
         host.addresses.map(({ ip }) => ip),
       );
-    const { pauseMs, mayHaveChanged } = this.#traffic.sample(this.#serviceIndex, nowMs);
+    const { pauseMs, mayHaveChanged } = this.#trafficWatch.sample(this.#serviceIndex, nowMs);
     if (isDue) {
       this.#lastReadMs = nowMs;
       const conntrack = readConntrack();
       if (isDropping(this.#conntrack, conntrack)) this.#conntrackFullUntilMs = nowMs + conntrackFullMs;
       this.#conntrack = conntrack;
       this.#capacity = this.#capacityWatch.read(this.#serviceIndex, conntrack, nowMs);
-      this.#traffic.readCounters(this.#serviceIndex, nowMs);
+      this.#trafficWatch.readCounters(this.#serviceIndex, nowMs);
       this.#fullServers.read(this.#serviceIndex, this.#options.traffic);
     }
     if (isDue || mayHaveChanged) {
@@ -147,12 +147,13 @@ export class EvidenceWatch {
     const collected = collectEvidence(
       {
         index: this.#serviceIndex,
-        traffic: this.#traffic,
+        traffic: this.#trafficWatch,
         prober: this.#prober,
-        isUnresolved: (rip) => (unresolved ??= new Set(this.#options.traffic.listUnresolved())).has(rip),
+        isUnresolved: (rip) =>
+          (unresolved ??= new Set(this.#options.traffic.listUnresolvedNeighbours())).has(rip),
         listNeighbours: () => (neighbours ??= this.#options.traffic.observeNeighbours()),
-        refusing: this.#options.current()?.health?.refusing,
-        reported: Map.groupBy(before.servers, ({ service }) => service),
+        servicesWithRefusals: this.#options.readCurrentState()?.health?.refusing,
+        reportedFaults: Map.groupBy(before.servers, ({ service }) => service),
       },
       nowMs,
     );
@@ -163,7 +164,7 @@ export class EvidenceWatch {
     const after = {
       ...collected,
       services,
-      fullServers: this.#fullServers.entries,
+      fullServers: this.#fullServers.serverKeys,
       capacity: this.#capacity,
       isConntrackFull: nowMs < this.#conntrackFullUntilMs,
     };

@@ -2,7 +2,7 @@ import { formatObjectRef, type ClientFault, type ObjectRef } from '#api';
 import { formatCount } from '#base';
 import type { Target } from '#health/pure';
 import type { Shortage } from './capacity.ts';
-import { describeCauses, type FaultFacts } from './causes.ts';
+import { describeCauses, type FaultObservations } from './causes.ts';
 import type { Finding } from './findings.ts';
 
 /** A real server that gets new connections and does not serve them. */
@@ -14,14 +14,14 @@ export interface ServerFault {
   /** What clients connect to: the key of the service, or its VIPs if that is a firewall mark. */
   readonly clientTarget: string;
   readonly reason: ClientFault;
-  readonly facts: FaultFacts;
+  readonly facts: FaultObservations;
   /** How many connections and which clients fail, or undefined if no client is seen to fail. */
   readonly extent: Pick<Finding, 'share' | 'clients' | 'clientCount' | 'mayBeBan'> | undefined;
   /**
    * The target of a probe that imitates a client, by connecting from the VIP. It shows whether the server bans only
    * some clients, or fails all.
    */
-  readonly standIn: Target | undefined;
+  readonly clientLikeProbeTarget: Target | undefined;
   /** Whether the server has weight 0 because it refuses connections. @default false */
   readonly isTakenOut?: boolean;
   /**
@@ -36,7 +36,7 @@ export interface ServiceFault {
   readonly object: ObjectRef;
   readonly service: string;
   readonly reason: ServerFault['reason'] | 'RealServersFull';
-  /** Its figures are rounded and lag, so that it changes rarely. */
+  /** The text for users. Its figures are rounded and lag, so that the text changes rarely. */
   readonly message: string;
   readonly isOutage: boolean;
   /** Whether one banned client may explain it, so that it raises no alert. */
@@ -60,7 +60,7 @@ export interface Evidence {
   /** By `formatObjectRef`. A VirtualService without an entry is not proven yet. */
   readonly proofs: ReadonlyMap<string, Proof>;
   /** A few services whose clients arrive at this host, and do not get as far as IPVS. */
-  readonly unreached: readonly string[];
+  readonly servicesBlockedBeforeIpvs: readonly string[];
   /** Why the director cannot tell whether clients are served. */
   readonly samplingProblem: string | undefined;
   /** Whether conntrack drops packets because its table is full. IPVS never sees them. */
@@ -78,7 +78,7 @@ export const noEvidence: Evidence = {
   fullServers: [],
   services: new Map(),
   proofs: new Map(),
-  unreached: [],
+  servicesBlockedBeforeIpvs: [],
   samplingProblem: undefined,
   isConntrackFull: false,
   capacity: { shortages: [], sourcePortShare: 0 },

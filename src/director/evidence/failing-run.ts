@@ -34,7 +34,7 @@ const minRecoveryMs = 3000;
  * Returns the trials with a known outcome, in order of time. The list ends before the first pending trial, because
  * failures become known later than successes, and the rest would look too good.
  */
-export function listSettled<T extends Trial>(trials: readonly T[]): readonly T[] {
+export function listSettledTrials<T extends Trial>(trials: readonly T[]): readonly T[] {
   const sorted = trials.filter(({ outcome }) => outcome !== 'unclear').toSorted((a, b) => a.atMs - b.atMs);
   const pending = sorted.findIndex(({ outcome }) => outcome === 'pending');
   return pending < 0 ? sorted : sorted.slice(0, pending);
@@ -59,7 +59,7 @@ function isLasting(failed: readonly Trial[]): boolean {
 
 /**
  * Returns the failures since the last success, if they are enough for a report.
- * @param settled the result of `listSettled`
+ * @param settled the result of `listSettledTrials`
  */
 export function findTotalFailure<T extends Trial>(settled: readonly T[]): readonly T[] | undefined {
   const run = settled.slice(settled.findLastIndex(({ outcome }) => outcome === 'served') + 1);

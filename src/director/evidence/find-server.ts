@@ -13,7 +13,7 @@ export interface HostAddresses {
 }
 
 /** Returns the key of the real server that a sampled connection (`flow`) was forwarded to. */
-export function findServer(
+export function findServerOfFlow(
   flow: Flow,
   { realServers }: DesiredVirtualService,
   host: HostAddresses,

@@ -6,7 +6,7 @@ import {
   hasRecovered,
   minFailureShare,
   listFailed,
-  listSettled,
+  listSettledTrials,
   type Trial,
 } from './failing-run.ts';
 import { handshakeMs, isFault, type TrafficFault } from './outcome.ts';
@@ -42,15 +42,15 @@ export interface Finding {
 export type Findings = ReadonlyMap<string, Finding>;
 
 /** How long a finding lasts without another failure. */
-export const findingMs = 60_000;
+export const findingLifetimeMs = 60_000;
 /**
  * A partial fault becomes a total one only after this many failures in a row. A server that fails half of its clients
  * hardly ever has so many by chance.
  */
 const minInRowAfterPartial = 16;
 /**
- * A lone SYN is one from an unknown address that fails and is not repeated. If a sample has this many, they are a SYN
- * flood, and do not count even though nobody is served.
+ * A lone SYN is one from an unknown address that fails and is not repeated. This many of them in a sample are a SYN
+ * flood. They then do not count as failures of a server, even if no client is served.
  */
 const floodAttempts = 500;
 /**
@@ -59,10 +59,10 @@ const floodAttempts = 500;
  */
 const minAttemptsPerPort = 3;
 /**
- * The failures of a single client address are reported once they are the share `first` of all connections, and until
- * they fall below `lasting`.
+ * The failures of a single client address are reported once their share of all connections reaches `first`. The report
+ * lasts until that share falls below `lasting`.
  */
-const mainClientShare = { first: 0.85, lasting: 0.6 };
+const dominantClientShare = { first: 0.85, lasting: 0.6 };
 
 /**
  * Leaves out failures that say nothing about a server: scans of closed ports, and lone SYNs, which come from unknown
@@ -80,7 +80,7 @@ export function ignoreScansAndLoneSyns(
   const isLoneSyn = ({ outcome, flow }: Attempt): boolean =>
     isFault(outcome) && outcome !== 'ConnectionsRefused' && !flow.isSynRepeated && !isKnown(flow.client);
   const loneSyns = withoutScans.filter(isLoneSyn);
-  const sinceFirstLoneSyn = listSettled(withoutScans).filter(
+  const sinceFirstLoneSyn = listSettledTrials(withoutScans).filter(
     ({ atMs }) => atMs >= (loneSyns[0]?.atMs ?? Infinity),
   );
   const isNobodyServed =
@@ -104,19 +104,22 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
   const byServer = Map.groupBy(assigned, ({ server = '' }) => server);
   // While no server serves, the failures of all servers are counted together. With few clients and many servers, no
   // single server would have enough.
-  const pooledFailures = Map.groupBy(findTotalFailure(listSettled(assigned)) ?? [], ({ server }) => server);
-  const findings = new Map([...before].filter(([, { lastMs }]) => nowMs - lastMs <= findingMs));
+  const pooledFailures = Map.groupBy(
+    findTotalFailure(listSettledTrials(assigned)) ?? [],
+    ({ server }) => server,
+  );
+  const findings = new Map([...before].filter(([, { lastMs }]) => nowMs - lastMs <= findingLifetimeMs));
   for (const [server, serverAttempts] of byServer) {
-    const settled = listSettled(serverAttempts);
+    const settled = listSettledTrials(serverAttempts);
     const oldFinding = findings.get(server);
     if (oldFinding !== undefined && hasRecovered(settled, oldFinding.share)) {
       findings.delete(server);
       continue;
     }
     const share = oldFinding === undefined ? minFailureShare : minFailureShare / 2;
-    // The sample can lack a client's ACK, and such a connection counts as served. So the connections whose whole
-    // handshake was captured are tested on their own first, because the wrongly served ones could hide their failures.
-    // `plainSeenMs` says until when the sample has had all packets without SYN, FIN or RST.
+    // The sample can lack a client's ACK, and such a connection counts as served even if it has failed. That could hide
+    // failures, so the connections whose whole handshake was captured are first tested on their own. `plainSeenMs` says
+    // until when the sample has had all packets without SYN, FIN or RST.
     const fullyObserved = settled.filter(({ flow }) => flow.plainSeenMs >= handshakeMs);
     const failuresInRow = findTotalFailure(settled) ?? pooledFailures.get(server);
     const isStreakByChance =
@@ -131,7 +134,7 @@ export function updateFindings(before: Findings, attempts: readonly Attempt[], n
       run &&
       (isServerAtFault(run, assigned, share)
         ? describeRun(run)
-        : describeMainClient(run, assigned, oldFinding));
+        : describeDominantClient(run, assigned, oldFinding));
     const isOngoing = failuresInRow !== undefined && finding?.lastMs !== oldFinding?.lastMs;
     if (finding !== undefined && (isOngoing || !isEnding(oldFinding, settled))) findings.set(server, finding);
     else if (run !== undefined && finding === undefined) findings.delete(server);
@@ -180,7 +183,7 @@ function isServerAtFault(
  * Reports the failures of a single address if it makes nearly all connections. It may be a proxy with many clients
  * behind it.
  */
-function describeMainClient(
+function describeDominantClient(
   run: readonly Attempt[],
   serviceAttempts: readonly Attempt[],
   old: Finding | undefined,
@@ -188,11 +191,11 @@ function describeMainClient(
   const finding = describeRun(run);
   const [first] = listFailed(run);
   if (first === undefined || finding?.clientCount !== 1) return undefined;
-  const laterAttempts = listSettled(serviceAttempts).filter(({ atMs }) => atMs >= first.atMs);
+  const laterAttempts = listSettledTrials(serviceAttempts).filter(({ atMs }) => atMs >= first.atMs);
   const share =
     listFailed(laterAttempts).filter(({ flow }) => flow.client === first.flow.client).length /
     laterAttempts.length;
-  const minShare = old?.mayBeBan === true ? mainClientShare.lasting : mainClientShare.first;
+  const minShare = old?.mayBeBan === true ? dominantClientShare.lasting : dominantClientShare.first;
   return share >= minShare && share < 1 ? { ...finding, share, mayBeBan: true } : undefined;
 }
 

@@ -10,7 +10,7 @@ import { getsClients, type ServiceIndex } from './service-index.ts';
  * Reproduces the kernel's overload flag of a real server, which the kernel does not expose (ip_vs_bind_dest,
  * ip_vs_unbind_dest).
  */
-export function isFull({ config, connections }: ObservedRealServer, wasFull: boolean): boolean {
+export function isServerFull({ config, connections }: ObservedRealServer, wasFull: boolean): boolean {
   const { upperThreshold, lowerThreshold } = config;
   const limit = wasFull ? lowerThreshold || 0.75 * upperThreshold : upperThreshold;
   return upperThreshold > 0 && connections.active + connections.inactive >= limit;
@@ -20,13 +20,13 @@ export function isFull({ config, connections }: ObservedRealServer, wasFull: boo
 export class FullServers {
   readonly #caches = new Caches();
   /** The full servers, each as the key of its IPVS service and its own key, separated by a space. */
-  entries: readonly string[] = [];
+  serverKeys: readonly string[] = [];
   /** The VirtualServices with a port on which all servers are full, by `formatObjectRef`. */
   faults: ReadonlyMap<string, ServiceFault> = new Map();
 
   /** @throws LvsError when the kernel cannot be read */
   read(index: ServiceIndex, traffic: Pick<HostTraffic, 'observeRealServerStats'>): void {
-    const before = new Set(this.entries);
+    const before = new Set(this.serverKeys);
     const entries: string[] = [];
     const faults = new Map<string, ServiceFault>();
     for (const [key, service] of this.#caches.map(ifHasUpperThreshold, index.desired.services)) {
@@ -34,7 +34,9 @@ export class FullServers {
         const server = service.realServers.get(name);
         return server !== undefined && getsClients(server);
       });
-      const full = serving.filter(([name, server]) => isFull(server, before.has(formatEntry(key, name))));
+      const full = serving.filter(([name, server]) =>
+        isServerFull(server, before.has(formatEntry(key, name))),
+      );
       entries.push(...full.map(([name]) => formatEntry(key, name)));
       if (full.length === 0 || full.length < serving.length) continue;
       const place = service.key.kind === 'address' ? key : index.describeAddresses(service);
@@ -51,7 +53,7 @@ export class FullServers {
       } as const;
       faults.set(formatObjectRef(service.owner), fault);
     }
-    this.entries = entries;
+    this.serverKeys = entries;
     this.faults = faults;
   }
 }

@@ -45,8 +45,9 @@ export function classifyHandshake(flow: Flow, isNat: boolean, nowMs: number): Ou
 }
 
 /**
- * Whether the client has acknowledged data from the server. A single acknowledged byte may be a FIN that the capture
- * has missed.
+ * Whether the client has acknowledged data from the server. `responseBytes` is what the server has sent, and
+ * `receivedBytes` what the client has acknowledged. Both count a FIN as a byte, so a single acknowledged byte may be a
+ * FIN that the capture has missed.
  */
 export function hasResponse({ protocol, receivedBytes, responseBytes, hasServerFin }: Flow): boolean {
   return protocol === 'TCP' && receivedBytes > (hasServerFin || responseBytes === 0 ? 1 : 0);
@@ -59,7 +60,8 @@ export function endTimeMsOf({ startMs, clientEndMs, serverEndMs }: Flow): number
 
 /**
  * Classifies whether a NAT server responds at all. A long poll that its client abandons looks like a hung server.
- * @param minRequestBytes the size of the shortest request that is known to get a response
+ * @param minRequestBytes the size of the shortest request that is known to get a response, or Infinity if the service
+ * is not known to respond
  */
 export function classifyResponse(flow: Flow, minRequestBytes: number, nowMs: number): Outcome {
   const { clientEndMs = Infinity, serverEndMs = Infinity } = flow;

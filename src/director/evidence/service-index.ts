@@ -14,7 +14,7 @@ export class ServiceIndex {
   /** The firewall marks that are allocated to services, each with its VIP and ports. */
   readonly #allocationsByVip;
   readonly #allocationsByMark;
-  #scope: SampleRequest['scope'] | undefined;
+  #captureScope: SampleRequest['scope'] | undefined;
 
   constructor(desired: DesiredState, ownAddresses: readonly IpAddress[] = []) {
     this.ownAddresses = new Set(ownAddresses);
@@ -25,19 +25,19 @@ export class ServiceIndex {
   }
 
   /** What the packet sampler must capture: the ports of all services, and the UDP ports of GUE tunnels. */
-  get scope(): SampleRequest['scope'] {
-    if (this.#scope !== undefined) return this.#scope;
+  get captureScope(): SampleRequest['scope'] {
+    if (this.#captureScope !== undefined) return this.#captureScope;
     // `isForProbes` marks an IPVS service that carries only the director's own health checks.
     const services = [...this.desired.services.values()].filter(({ isForProbes }) => isForProbes !== true);
     const guePorts = new Set<number>();
     for (const { realServers } of services)
       for (const { config } of realServers.values())
         if (config.tunnel?.type === 'GUE') guePorts.add(config.tunnel.port);
-    this.#scope = {
+    this.#captureScope = {
       listeners: services.flatMap((service) => this.listenersOf(service)),
       guePorts: [...guePorts],
     };
-    return this.#scope;
+    return this.#captureScope;
   }
 
   /** Returns the protocol of a service, or undefined if it has several. */
@@ -96,8 +96,8 @@ export class ServiceIndex {
       .flatMap(({ port, endPort }) => this.vipsOf(service).map((vip) => ({ vip, port, endPort })));
   }
 
-  /** Returns the key that the service of a connection would have. */
-  serviceOf(tuple: ConnectionTuple): string {
+  /** Returns the key of the IPVS service that a connection belongs to. The desired state need not have that service. */
+  serviceKeyOf(tuple: ConnectionTuple): string {
     const { protocol, vip, port } = tuple;
     const marked = this.#allocationsByVip
       .get(vip)

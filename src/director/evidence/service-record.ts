@@ -21,13 +21,14 @@ export interface Sample {
 
 /** How long a sampled connection counts. */
 const windowMs = 30_000;
-/** A client may wait this long for a server that hangs. */
-const waitingMs = 90_000;
+/** How long a sampled connection counts while its client still waits for a response, as from a server that hangs. */
+const waitingWindowMs = 90_000;
 /** A SYN may wait this long for the server's MAC address. */
-const forwardingMs = 3000;
+const maxForwardingDelayMs = 3000;
 const maxRememberedClients = 64;
 /**
- * A service has lost its clients if this many of those that it has served before fail now, or three quarters of them.
+ * A service has lost its clients if enough of the clients that it has served before fail now: this many, or three
+ * quarters of them.
  */
 const minLostClients = 8;
 /**
@@ -62,13 +63,14 @@ export class ServiceRecord {
   #evaluatedMs = -Infinity;
   #suspectUntilMs = -Infinity;
   /**
-   * The share of failures that is normal for this service: that at which the last suspicion ended without a finding.
+   * The share of failures that is normal for this service. When a suspicion ends without a finding, the share at that
+   * time becomes the normal one.
    */
-  #usualShare = 0;
+  #usualFailureShare = 0;
 
   /**
    * Updates the findings from the samples.
-   * @param service its `responds` is whether the port or the health check shows that requests get responses
+   * @param service `responds` says whether its port or its health check shows that requests get responses
    */
   evaluate(service: { readonly serverCount: number; readonly responds: boolean }, nowMs: number): void {
     this.#evaluatedMs = nowMs;
@@ -94,7 +96,7 @@ export class ServiceRecord {
       failed = failed.concat(listFailed(attempts));
     }
     const hasEarlierFailures =
-      this.findings.size > 0 || this.suspectDestinations.length > 0 || this.#usualShare > 0;
+      this.findings.size > 0 || this.suspectDestinations.length > 0 || this.#usualFailureShare > 0;
     if (failed.length === 0 && !hasEarlierFailures) return;
     this.findings = new Map(stages.flatMap((stage) => [...(this.#findingsByStage.get(stage) ?? [])]));
     const lostClients = new Set(
@@ -124,7 +126,7 @@ export class ServiceRecord {
     return recent.some(
       ({ flow }) =>
         flow.isForwardedSynSampled &&
-        flow.startMs < this.#evaluatedMs - forwardingMs &&
+        flow.startMs < this.#evaluatedMs - maxForwardingDelayMs &&
         (this.servedAtMs === undefined || this.#servedClients.has(flow.client)),
     );
   }
@@ -141,12 +143,13 @@ export class ServiceRecord {
     this.samples = this.samples.filter(({ flow, isNat }) => {
       const isWaiting =
         isNat && flow.requestBytes > 0 && flow.clientEndMs === undefined && !hasResponse(flow);
-      const isKept = nowMs - (isNat ? endTimeMsOf(flow) : flow.startMs) < (isWaiting ? waitingMs : windowMs);
+      const isKept =
+        nowMs - (isNat ? endTimeMsOf(flow) : flow.startMs) < (isWaiting ? waitingWindowMs : windowMs);
       if (!isKept) forget(flow);
       return isKept;
     });
     for (const [server, atMs] of this.#recoveredMs)
-      if (nowMs - atMs > waitingMs) this.#recoveredMs.delete(server);
+      if (nowMs - atMs > waitingWindowMs) this.#recoveredMs.delete(server);
   }
 
   #recordServed({ flow, server }: Sample): void {
@@ -181,14 +184,14 @@ export class ServiceRecord {
       recent.length / Math.max(1, this.samples.filter(({ flow }) => nowMs - flow.startMs < recentMs).length);
     if (this.findings.size === 0 && nowMs < this.#suspectUntilMs) return;
     const isSuspicionOver = this.findings.size === 0 && this.suspectDestinations.length > 0;
-    this.#usualShare = isSuspicionOver ? share : Math.min(this.#usualShare, 2 * share);
-    const isUnusual = share > this.#usualShare + minFailureShare / 2 / serverCount;
+    this.#usualFailureShare = isSuspicionOver ? share : Math.min(this.#usualFailureShare, 2 * share);
+    const isUnusual = share > this.#usualFailureShare + minFailureShare / 2 / serverCount;
     if (isUnusual && this.findings.size === 0) this.#suspectUntilMs = nowMs + suspicionMs;
-    const endpoints = new Set([
+    const destinations = new Set([
       ...failed.slice(-2).map(({ flow }) => flow.vipEndpoint),
       ...this.suspectDestinations,
     ]);
-    this.suspectDestinations = isUnusual || this.findings.size > 0 ? [...endpoints].slice(0, 2) : [];
+    this.suspectDestinations = isUnusual || this.findings.size > 0 ? [...destinations].slice(0, 2) : [];
   }
 }
 

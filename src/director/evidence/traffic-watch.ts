@@ -4,8 +4,8 @@ import type { DesiredVirtualService } from '#plan';
 import type { ConnectionFiles } from '../host/connection-files.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
 import type { LoadLevel, PacketLoad } from '../host/packet-load.ts';
-import { DatagramRecord } from './datagram-record.ts';
-import { findServer, lacksServer, assignByCounters, type HostAddresses } from './find-server.ts';
+import { DatagramEvidence } from './datagram-record.ts';
+import { findServerOfFlow, lacksServer, assignByCounters, type HostAddresses } from './find-server.ts';
 import type { Findings } from './findings.ts';
 import { ServerCounters } from './server-counters.ts';
 import { familyOf, getsClients, isKnownToRespond, type ServiceIndex } from './service-index.ts';
@@ -42,11 +42,9 @@ export class TrafficWatch {
   readonly counters: ServerCounters;
   readonly #options: TrafficWatchOptions;
   readonly #sampler: ConnectionSampler;
-  /**
-   * The records of TCP services, from sampled connections. `#datagrams` has those of UDP services, from counters alone.
-   */
-  readonly #records = new Map<string, ServiceRecord>();
-  readonly #datagrams = new Map<string, DatagramRecord>();
+  /** The records of TCP services come from sampled connections, and those of UDP services from counters alone. */
+  readonly #tcpRecords = new Map<string, ServiceRecord>();
+  readonly #udpRecords = new Map<string, DatagramEvidence>();
   #index: ServiceIndex | undefined;
   /** The destinations (hashes of VIP and port) with suspected faults, of which more connections are sampled. */
   #suspectDestinations: readonly number[] = [];
@@ -71,7 +69,7 @@ export class TrafficWatch {
   }
 
   recordOf(service: string): TrafficRecord | undefined {
-    return this.#records.get(service) ?? this.#datagrams.get(service);
+    return this.#tcpRecords.get(service) ?? this.#udpRecords.get(service);
   }
 
   /**
@@ -84,7 +82,8 @@ export class TrafficWatch {
     const isThorough = this.#suspectDestinations.length > 0 || nowMs % fullSamplingEveryMs < fullSamplingMs;
     const capturesOutgoing =
       nowMs - this.#lastConnectionMs < fullSamplingEveryMs && (isThorough || this.#load === 'quiet');
-    const scope = isThorough || this.#load !== 'saturated' ? index.scope : { listeners: [], guePorts: [] };
+    const scope =
+      isThorough || this.#load !== 'saturated' ? index.captureScope : { listeners: [], guePorts: [] };
     const pauseMs = this.#sampler.read({
       scope,
       focusEndpoints: this.#suspectDestinations,
@@ -104,10 +103,10 @@ export class TrafficWatch {
   readCounters(index: ServiceIndex, nowMs: number): void {
     const { services } = index.desired;
     this.#load = this.#options.load.read(nowMs);
-    for (const [key, record] of this.#datagrams) {
+    for (const [key, record] of this.#udpRecords) {
       if (services.has(key))
         record.expire(nowMs, (server) => getsClients(services.get(key)?.realServers.get(server)));
-      else this.#datagrams.delete(key);
+      else this.#udpRecords.delete(key);
     }
     const totals = `${services.size} ${this.#options.files.readStats() ?? nowMs}`;
     if (totals === this.#lastTotals) return;
@@ -115,15 +114,15 @@ export class TrafficWatch {
     const servicesToRead = [...services].filter(([key, service]) =>
       index.protocolOf(service) === 'UDP'
         ? service.isForProbes !== true
-        : (this.#records.get(key)?.suspectDestinations.length ?? 0) > 0,
+        : (this.#tcpRecords.get(key)?.suspectDestinations.length ?? 0) > 0,
     );
     for (const [key, service] of this.counters.read(new Map(servicesToRead), nowMs)) {
-      const samples = this.#records.get(key)?.samples;
+      const samples = this.#tcpRecords.get(key)?.samples;
       if (samples === undefined) this.#countDatagrams(key, service, index, nowMs);
       else {
         this.#assignServers(samples, service, this.#readHostAddresses(index));
         for (const [sample, server] of assignByCounters(samples, this.counters.growthOf(key), nowMs))
-          assign(sample, server, service);
+          assignSampleToServer(sample, server, service);
       }
     }
   }
@@ -133,13 +132,13 @@ export class TrafficWatch {
   }
 
   #addSample(flow: Flow): boolean {
-    const key = this.#index?.serviceOf(flow);
+    const key = this.#index?.serviceKeyOf(flow);
     const [first] = this.#index?.desired.services.get(key ?? '')?.realServers.values() ?? [];
     // Connections from this host are no clients. They are our own probes, which return to it on their way to a pod on
     // this node.
     if (key === undefined || first === undefined || this.#index?.ownAddresses.has(flow.client)) return false;
-    let record = this.#records.get(key);
-    if (record === undefined) this.#records.set(key, (record = new ServiceRecord()));
+    let record = this.#tcpRecords.get(key);
+    if (record === undefined) this.#tcpRecords.set(key, (record = new ServiceRecord()));
     this.#lastConnectionMs = flow.startMs;
     record.samples.push({ flow, server: undefined, isNat: first.config.forwarding === 'NAT' });
     return true;
@@ -147,10 +146,10 @@ export class TrafficWatch {
 
   #evaluate(index: ServiceIndex, nowMs: number): void {
     const host = this.#readHostAddresses(index);
-    for (const [key, record] of this.#records) {
+    for (const [key, record] of this.#tcpRecords) {
       const service = index.desired.services.get(key);
       record.expire(service === undefined ? Infinity : nowMs, (flow) => this.#sampler.forget(flow));
-      if (service === undefined) this.#records.delete(key);
+      if (service === undefined) this.#tcpRecords.delete(key);
       else {
         this.#assignServers(record.samples, service, host);
         for (const server of record.findings.keys())
@@ -162,7 +161,7 @@ export class TrafficWatch {
       }
     }
     // New suspects go first, so that lasting faults do not hide them.
-    this.#suspectDestinations = [...this.#records.values()]
+    this.#suspectDestinations = [...this.#tcpRecords.values()]
       .filter(({ suspectDestinations }) => suspectDestinations.length > 0)
       .toSorted((a, b) => a.findings.size - b.findings.size)
       .flatMap(({ suspectDestinations }) => suspectDestinations);
@@ -170,7 +169,8 @@ export class TrafficWatch {
 
   #assignServers(samples: readonly Sample[], service: DesiredVirtualService, host: HostAddresses): void {
     for (const sample of samples)
-      if (lacksServer(sample)) assign(sample, findServer(sample.flow, service, host), service);
+      if (lacksServer(sample))
+        assignSampleToServer(sample, findServerOfFlow(sample.flow, service, host), service);
   }
 
   #readHostAddresses({ ownAddresses }: ServiceIndex): HostAddresses {
@@ -187,20 +187,24 @@ export class TrafficWatch {
   }
 
   #countDatagrams(key: string, service: DesiredVirtualService, index: ServiceIndex, nowMs: number): void {
-    const record = this.#datagrams.get(key) ?? new DatagramRecord();
-    this.#datagrams.set(key, record);
-    const facts = { family: familyOf(service), responds: isKnownToRespond(service, 'UDP') };
+    const record = this.#udpRecords.get(key) ?? new DatagramEvidence();
+    this.#udpRecords.set(key, record);
+    const serviceTraits = { family: familyOf(service), responds: isKnownToRespond(service, 'UDP') };
     for (const [server, growth] of this.counters.growthOf(key))
       // Most ports of a port range never respond, on purpose. So a range counts only if its server has sent something.
       if (
         service.realServers.get(server)?.config.forwarding === 'NAT' &&
         (growth.packetsOut > 0 || !index.hasPortRange(service))
       )
-        record.add(server, growth, facts, nowMs);
+        record.add(server, growth, serviceTraits, nowMs);
   }
 }
 
-function assign(sample: Sample, server: string | undefined, { realServers }: DesiredVirtualService): void {
+function assignSampleToServer(
+  sample: Sample,
+  server: string | undefined,
+  { realServers }: DesiredVirtualService,
+): void {
   if (server === undefined) return;
   sample.server = server;
   sample.isNat = realServers.get(server)?.config.forwarding === 'NAT';

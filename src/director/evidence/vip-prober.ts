@@ -8,8 +8,8 @@ import { getsClients } from './service-index.ts';
 /** The interval of a probe through the VIP while it passes. */
 const passingIntervalMs = 60_000;
 /**
- * The interval while traffic shows a fault of the server. It differs only so that the probe counts as changed, which
- * makes it run at once.
+ * The interval while traffic shows a fault of the server. It differs from `passingIntervalMs` only so that the probe
+ * counts as changed, which makes it run at once.
  */
 const suspectIntervalMs = passingIntervalMs - 1000;
 /** The interval while a probe fails, so that both the fault and its repair show soon. */
@@ -17,8 +17,8 @@ const failingIntervalMs = 4000;
 const policy = { successThreshold: 1, failureThreshold: 3 };
 
 /**
- * The failures that mean that a probe has not reached the server through the VIP. Any other, such as a bad HTTP status,
- * shows that the server has the VIP. It may only dislike the VIP as a host name.
+ * The failures that mean that a probe has not reached the server through the VIP. Any other failure, such as a bad HTTP
+ * status, shows that the server has the VIP. Such a server may merely reject the VIP as a host name.
  */
 const unreachedReasons: ReadonlySet<FailureReason | undefined> = new Set<FailureReason>([
   'ConnectTimeout',
@@ -32,7 +32,7 @@ type ProbeChecker = Pick<Checker, 'setChecks' | 'stateOf' | 'close'>;
 /**
  * What a probe has found: the server replies (`open`), refuses the connection (`closed`), or is not reached (`silent`).
  */
-type Reply = 'open' | 'closed' | 'silent';
+type Reachability = 'open' | 'closed' | 'silent';
 
 const maxPortProbes = 64;
 const initialCheckState = { kind: 'new', initialState: 'Up' } as const;
@@ -73,18 +73,18 @@ export class VipProber {
   }
 
   /** Returns the result of the probe through the VIP, or undefined while it proves nothing. */
-  vipResultOf(service: string, realServer: string): Reply | undefined {
-    return replyOf(this.#checker.stateOf(formatEntry(service, realServer)));
+  vipResultOf(service: string, realServer: string): Reachability | undefined {
+    return reachabilityOf(this.#checker.stateOf(formatEntry(service, realServer)));
   }
 
   /** Returns the result of a TCP connection to the server's own address. */
-  portResultOf(service: string, realServer: string): Reply | undefined {
-    return replyOf(this.#checker.stateOf(checkId('port', service, realServer)));
+  portResultOf(service: string, realServer: string): Reachability | undefined {
+    return reachabilityOf(this.#checker.stateOf(checkId('port', service, realServer)));
   }
 
   /** Returns the result of the stand-in: a TCP connection from the VIP to a NAT server, which imitates a client. */
-  standInResultOf(service: string, realServer: string): Reply | undefined {
-    return replyOf(this.#checker.stateOf(checkId('stand-in', service, realServer)));
+  standInResultOf(service: string, realServer: string): Reachability | undefined {
+    return reachabilityOf(this.#checker.stateOf(checkId('stand-in', service, realServer)));
   }
 
   close(): Promise<void> {
@@ -114,7 +114,7 @@ function listPortChecks(faults: readonly ServerFault[], desired: DesiredState): 
   return (['stand-in', 'port'] as const).flatMap((kind) =>
     faults
       .flatMap((fault) => {
-        const target = kind === 'port' ? findPort(fault, desired) : fault.standIn;
+        const target = kind === 'port' ? findPort(fault, desired) : fault.clientLikeProbeTarget;
         if (target === undefined) return [];
         const probe: Probe = {
           target,
@@ -135,7 +135,7 @@ function listPortChecks(faults: readonly ServerFault[], desired: DesiredState): 
   );
 }
 
-function replyOf(checkState: CheckState | undefined): Reply | undefined {
+function reachabilityOf(checkState: CheckState | undefined): Reachability | undefined {
   // `isProven` is false until a first probe has decided the state.
   if (checkState?.isProven !== true) return undefined;
   if (checkState.isUp) return isFailing(checkState) ? undefined : 'open';

@@ -57,7 +57,7 @@ export interface FitnessFacts {
    */
   readonly isIsolated: boolean;
   /** Whether it should announce pools, and has no established BGP session at all. */
-  readonly isCutOff: boolean;
+  readonly isCutOffFromBgp: boolean;
   /** Whether the process has just started, on a host that announces no VIP. */
   readonly isJoining: boolean;
   /** Whether it has just started, and has not yet read the state of the BGP sessions from BIRD. */
@@ -66,7 +66,7 @@ export interface FitnessFacts {
    * How far apart in time two directors may notice that servers fail or recover: those of one VIP, or without the
    * argument, those of the whole host.
    */
-  readonly skewMsOf: (vip?: IpAddress) => number;
+  readonly detectionSkewMsOf: (vip?: IpAddress) => number;
   readonly nowMs: number;
 }
 
@@ -80,14 +80,14 @@ export interface FitnessDecision {
   /** If false, another director is preferred as the routed master. */
   readonly canBeRoutedMaster: boolean;
   /** Why this director leaves all clients to others. While it is set, `/readyz` fails. */
-  readonly unfit: Problem | undefined;
+  readonly unfitProblem: Problem | undefined;
   /**
    * Why this director could not replace another at the routers. While it is set, `/readyz` fails, so that a rollout
    * waits.
    */
   readonly bgpProblem: string | undefined;
   /** Since when another director has been fitter, by VIP or for the host. The next call needs it. */
-  readonly behindSinceMs: ReadonlyMap<IpAddress | 'Host', number>;
+  readonly lessFitSinceMs: ReadonlyMap<IpAddress | 'Host', number>;
 }
 
 /** Directors need this long to reconcile a change and to report it. */
@@ -112,10 +112,10 @@ export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): Fitn
   const servedElsewhere = [...listServedElsewhere('lostVips'), ...listServedElsewhere('fallbackVips')];
 
   // Where another director is fitter: for single VIPs, or for the whole host.
-  const behindKeys = [...servedElsewhere, ...(fitterPeers.length > 0 ? (['Host'] as const) : [])];
-  const behindSinceMs = new Map(behindKeys.map((key) => [key, last?.behindSinceMs.get(key) ?? nowMs]));
+  const lessFitKeys = [...servedElsewhere, ...(fitterPeers.length > 0 ? (['Host'] as const) : [])];
+  const lessFitSinceMs = new Map(lessFitKeys.map((key) => [key, last?.lessFitSinceMs.get(key) ?? nowMs]));
   const hasLasted = (vip?: IpAddress): boolean =>
-    nowMs - (behindSinceMs.get(vip ?? 'Host') ?? nowMs) >= facts.skewMsOf(vip) + slackMs;
+    nowMs - (lessFitSinceMs.get(vip ?? 'Host') ?? nowMs) >= facts.detectionSkewMsOf(vip) + slackMs;
   const fault = fitterPeers.length > 0 && (facts.isJoining || hasLasted()) ? own.faults[0] : undefined;
 
   // The routed master withdraws nothing, so that outdated reports cannot leave a VIP without a route.
@@ -129,7 +129,7 @@ export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): Fitn
   // If no other director reports, this one cannot compare itself with them. It then counts all its own faults and lost
   // VIPs, and leaves the comparison to the VRRP priorities.
   const hasNoReports = hasSilentPeer && others.length === 0;
-  const isBehind =
+  const isLessFit =
     (hasNoReports ? own.lostVips : servedElsewhere).length > 0 ||
     interruptedPool !== undefined ||
     hasFitterSuccessor;
@@ -144,15 +144,15 @@ export function decideFitness(facts: FitnessFacts, last?: FitnessDecision): Fitn
     withdrawn: withdrawsAll ? 'All' : new Set(facts.hasOtherMaster ? servedElsewhere.filter(hasLasted) : []),
     canServe,
     unfitReason,
-    canBeRoutedMaster: ((canServe && !isBehind) || replacesDrained) && !facts.isCutOff,
-    unfit: fault && {
+    canBeRoutedMaster: ((canServe && !isLessFit) || replacesDrained) && !facts.isCutOffFromBgp,
+    unfitProblem: fault && {
       reason: fault,
       message: `This director leaves its clients to the others, because ${faultMessages[fault]}.`,
     },
     bgpProblem: facts.isBgpUnread
       ? 'the BGP sessions are not known yet'
       : interruptedPool && 'another director announces a pool for which this one has no established session',
-    behindSinceMs,
+    lessFitSinceMs,
   };
 }
 

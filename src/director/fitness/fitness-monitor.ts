@@ -14,8 +14,8 @@ import {
   type ServiceHealth,
 } from '#plan';
 import type { Host } from '../host/host.ts';
-import type { DesiredView } from '../source/desired-source.ts';
-import { routeCheckMs, ServerRoutes } from './server-routes.ts';
+import type { SourceSnapshot } from '../source/desired-source.ts';
+import { routeCheckCycleMs, ServerRoutes } from './server-routes.ts';
 import {
   decideFitness,
   type Fitness,
@@ -38,7 +38,7 @@ export interface FitnessOptions {
 
 interface FitnessInput {
   /** The objects as their source has supplied them. */
-  readonly view: DesiredView;
+  readonly sourceSnapshot: SourceSnapshot;
   readonly declared: DesiredState;
   /** The desired state after health checks. */
   readonly effective: DesiredState;
@@ -69,7 +69,7 @@ export class FitnessMonitor {
   #decision: FitnessDecision | undefined;
   #loggedReason = '';
   /** The services without a route to any server, as of the last `evaluate`. */
-  unrouted: ReadonlyMap<string, true> = emptyMap;
+  unroutedServices: ReadonlyMap<string, true> = emptyMap;
 
   constructor(options: FitnessOptions, caches: Caches) {
     const { host, peers, clock } = options;
@@ -80,34 +80,35 @@ export class FitnessMonitor {
   }
 
   evaluate(input: FitnessInput): FitnessDecision {
-    const { view, declared, effective, health, isDrained } = input;
+    const { sourceSnapshot, declared, effective, health, isDrained } = input;
     const { host, configuration, clock, peers, bgp } = this.#options;
     const nowMs = clock.monotonicMs();
     const isStarting = nowMs - (this.#startedMs ??= nowMs) < startupMs;
-    const clusterDirectors = view.cluster?.facts.peers?.map(({ ip }) => ip);
+    const clusterDirectors = sourceSnapshot.cluster?.facts.peers?.map(({ ip }) => ip);
     if (clusterDirectors !== undefined) peers?.setClusterDirectors(clusterDirectors);
     const directors =
       declared.vips.length === 0 ? [] : (clusterDirectors ?? configuration.failover?.directors ?? []);
     const hasPeers = directors.length > 1;
-    this.unrouted = hasPeers ? this.#routes.check(effective, nowMs) : emptyMap;
+    this.unroutedServices = hasPeers ? this.#routes.check(effective, nowMs) : emptyMap;
     const ownFitness = this.#describeSelf(input);
     const peerFitness = hasPeers ? this.#exchangeReports({ ...ownFitness, isDrained }) : [];
-    const hasBgp = bgp !== undefined && (view.resources.bgpPeers?.length ?? 0) > 0;
-    const facts: FitnessFacts = {
+    const hasBgp = bgp !== undefined && (sourceSnapshot.resources.bgpPeers?.length ?? 0) > 0;
+    const fitnessFacts: FitnessFacts = {
       own: ownFitness,
       others: peerFitness,
       hasSilentPeer: peerFitness.length < directors.length - 1,
       hasOtherMaster: host.failover?.hasOtherRoutedMaster === true,
       isDrained,
       isIsolated: health.isolation !== undefined,
-      isCutOff: isCutOffFromRouters(bgp?.state),
+      isCutOffFromBgp: isCutOffFromRouters(bgp?.state),
+      // The process has just started with a fault, and does not announce its routed VIPs yet.
       isJoining:
         isStarting && ownFitness.faults.length > 0 && hasRoutedVips(declared) && !this.#isAnnouncing(),
       isBgpUnread: isStarting && hasPeers && hasBgp && bgp.state === undefined,
-      skewMsOf: (vip) => this.#skewMsOf(vip, input),
+      detectionSkewMsOf: (vip) => this.#detectionSkewMsOf(vip, input),
       nowMs,
     };
-    this.#decision = decideFitness(facts, this.#decision);
+    this.#decision = decideFitness(fitnessFacts, this.#decision);
     if (!isDrained) this.#log(this.#decision);
     return this.#decision;
   }
@@ -118,21 +119,27 @@ export class FitnessMonitor {
    * `announced` are the address pools that an established BGP session carries, and `interrupted` those whose sessions
    * are all down.
    */
-  #describeSelf({ view, declared, effective, health, isDrained }: FitnessInput): FitnessFacts['own'] {
+  #describeSelf({
+    sourceSnapshot,
+    declared,
+    effective,
+    health,
+    isDrained,
+  }: FitnessInput): FitnessFacts['own'] {
     const { host, nodeName = '', bgp } = this.#options;
     const { isMaster = false, mustKeepRoutedVips = false } = host.failover ?? {};
     const caches = this.#caches;
     const isRouted = hasRoutedVips(declared);
     const isolatedServices = caches.memo(listIsolatedServices, health, { services: declared.services });
     const faults: HostFault[] = [];
-    if (view.cluster?.facts.nodes?.[nodeName]?.isNetworkUnavailable === true)
+    if (sourceSnapshot.cluster?.facts.nodes?.[nodeName]?.isNetworkUnavailable === true)
       faults.push('NetworkUnavailable');
     if (isolatedServices === 'All') faults.push('Isolated');
     const unreachedServices = caches.join(either, [
-      this.unrouted,
+      this.unroutedServices,
       isolatedServices === 'All' ? emptyMap : isolatedServices,
     ]);
-    this.#hasReadAllObjects ||= view.isComplete;
+    this.#hasReadAllObjects ||= sourceSnapshot.isComplete;
     return {
       // A director that starts without the API server may have only stale objects. It keeps VIPs that it already holds.
       isServing: (this.#hasReadAllObjects || isMaster) && !isDrained,
@@ -177,22 +184,25 @@ export class FitnessMonitor {
   }
 
   /**
-   * Returns how much later than this director another one may notice a failure: of the servers of a VIP, or without a
-   * VIP, of the network.
+   * Returns how much later than this director another one may notice a failure. With a VIP, that is a failure of its
+   * servers; without one, a failure of the network.
    */
-  #skewMsOf(vip: IpAddress | undefined, { declared, health }: FitnessInput): number {
+  #detectionSkewMsOf(vip: IpAddress | undefined, { declared, health }: FitnessInput): number {
     if (vip === undefined && health.isolation === undefined) return 0;
     const intervals = this.#caches.memo(listCheckIntervals, declared, {});
     // A director counts as isolated when half of its services fail, so the median check interval applies.
     if (vip === undefined) return [...intervals.values()].toSorted((a, b) => a - b)[intervals.size >> 1] ?? 0;
-    return Math.max(intervals.get(vip) ?? 0, this.unrouted.size === 0 ? 0 : routeCheckMs(declared));
+    return Math.max(
+      intervals.get(vip) ?? 0,
+      this.unroutedServices.size === 0 ? 0 : routeCheckCycleMs(declared),
+    );
   }
 
-  #log({ withdrawn, unfit }: FitnessDecision): void {
+  #log({ withdrawn, unfitProblem }: FitnessDecision): void {
     const { logger } = this.#options;
     const vips = withdrawn === 'All' ? [] : [...withdrawn];
     const reason =
-      unfit?.message ?? (vips.length === 0 ? '' : `It reaches no real server of ${formatVips(vips)}.`);
+      unfitProblem?.message ?? (vips.length === 0 ? '' : `It reaches no real server of ${formatVips(vips)}.`);
     if (reason === this.#loggedReason) return;
     this.#loggedReason = reason;
     if (reason === '') logger.info('this director is as fit as the others again');

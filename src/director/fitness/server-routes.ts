@@ -48,6 +48,6 @@ export class ServerRoutes {
 }
 
 /** How long `ServerRoutes` takes to check all services once. */
-export function routeCheckMs({ services }: Pick<DesiredState, 'services'>): number {
+export function routeCheckCycleMs({ services }: Pick<DesiredState, 'services'>): number {
   return 1000 * Math.ceil(services.size / lookupsPerBatch);
 }

@@ -1,7 +1,7 @@
 import { formatObjectRef, type ObjectRef } from '#api';
 import { isEqualJson, type Logger, type Timers } from '#base';
 import { tlsReferences, type ProbeSpec, type TlsReferences } from '#health/pure';
-import { readContent, type ReferencedContent, type ReferencedKind } from './referenced-object.ts';
+import { readReferencedPem, type ReferencedContent, type ReferencedKind } from './referenced-object.ts';
 import type { ReferenceStore } from './reference-store.ts';
 
 export interface CheckReferencesOptions {
@@ -85,7 +85,7 @@ export class CheckReferences {
     this.#options = options;
   }
 
-  /** Changes whenever the results of `fill` or `problems` may have changed. */
+  /** Changes whenever the results of `fillReferences` or `problems` may have changed. */
   get version(): number {
     return this.#version;
   }
@@ -113,7 +113,7 @@ export class CheckReferences {
   }
 
   /** Returns the probe with the contents of its references filled in, or `spec` itself while one is missing. */
-  fill(spec: ProbeSpec, namespace: string): ProbeSpec {
+  fillReferences(spec: ProbeSpec, namespace: string): ProbeSpec {
     const { tls } = spec;
     const references = tlsReferences(tls);
     if (tls === undefined || references === undefined) return spec;
@@ -203,14 +203,14 @@ export class CheckReferences {
   }
 
   /** Stores a fetched object. @returns whether anything changed */
-  #storeObject(referenced: ReferencedObject, object: Parameters<typeof readContent>[1]): boolean {
+  #storeObject(referenced: ReferencedObject, object: Parameters<typeof readReferencedPem>[1]): boolean {
     let hasChanged = referenced.failure !== undefined || !referenced.hasResult;
     referenced.hasResult = true;
     referenced.failure = undefined;
     const failuresBefore = [...referenced.keyFailures.values()].map(({ text }) => text).join();
     referenced.keyFailures.clear();
     for (const key of referenced.keys) {
-      const reading = readContent(referenced.kind, object, key);
+      const reading = readReferencedPem(referenced.kind, object, key);
       if (!reading.ok) {
         const text = `${this.#options.store.nameOf(referenced)} ${reading.why}`;
         referenced.keyFailures.set(key, { reason: 'CheckReferenceUnusable', text });

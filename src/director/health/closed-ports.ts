@@ -65,7 +65,7 @@ export class ClosedPorts {
     return this.#refusals;
   }
 
-  readonly has = (server: RealServerKey): boolean => this.#closed.has(formatRealServerKey(server));
+  readonly isClosed = (server: RealServerKey): boolean => this.#closed.has(formatRealServerKey(server));
 
   hasBeenClosedFor(server: RealServerKey, durationMs: number): boolean {
     const closed = this.#closed.get(formatRealServerKey(server));
@@ -75,8 +75,9 @@ export class ClosedPorts {
   /** Tries to connect to the server's port. Concurrent calls for one server share one probe. */
   probe(server: RealServerKey): Promise<PortReply> {
     const name = formatRealServerKey(server);
-    const known = this.#probes.get(name);
-    if (known !== undefined || this.#probes.size >= maxProbedPorts) return known ?? Promise.resolve('None');
+    const existingProbe = this.#probes.get(name);
+    if (existingProbe !== undefined || this.#probes.size >= maxProbedPorts)
+      return existingProbe ?? Promise.resolve('None');
     const probe = this.#connect(server).then((reply) => {
       // A success is not reused, because a server that has just accepted may be the next to crash.
       if (reply === 'Accepted') this.#probes.delete(name);
@@ -93,9 +94,9 @@ export class ClosedPorts {
    */
   add(server: RealServerKey, { hasRefusedClient }: { readonly hasRefusedClient: boolean }): void {
     const name = formatRealServerKey(server);
-    const known = this.#closed.get(name);
-    if (known !== undefined) known.hasRefusedClient ||= hasRefusedClient;
-    if (known !== undefined || this.#closed.size >= maxProbedPorts) return;
+    const existingEntry = this.#closed.get(name);
+    if (existingEntry !== undefined) existingEntry.hasRefusedClient ||= hasRefusedClient;
+    if (existingEntry !== undefined || this.#closed.size >= maxProbedPorts) return;
     const { after, nowMs, isNeeded } = this.#options;
     const closed = { sinceMs: nowMs(), hasRefusedClient };
     const probeAgain = async (): Promise<void> => {
@@ -116,7 +117,7 @@ export class ClosedPorts {
   async #connect({ rip, port }: RealServerKey): Promise<PortReply> {
     const outcome = await this.#options.connect({ ip: rip, port }, portProbeMs);
     if (outcome.kind === 'passed') this.#delete(formatRealServerKey({ rip, port }));
-    return toReply(outcome);
+    return toPortReply(outcome);
   }
 
   #delete(name: string): void {
@@ -130,7 +131,7 @@ export class ClosedPorts {
   }
 }
 
-export function toReply(outcome: ProbeOutcome): PortReply {
+export function toPortReply(outcome: ProbeOutcome): PortReply {
   if (outcome.kind === 'passed') return 'Accepted';
   return outcome.kind === 'failed' && outcome.reason === 'ConnectionRefused' ? 'Refused' : 'None';
 }

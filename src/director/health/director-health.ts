@@ -104,7 +104,7 @@ export interface HealthStats extends Pick<HealthState, 'memory' | 'refusing'> {
 }
 
 export interface DirectorHealthOptions {
-  readonly checkStates: HealthChecker;
+  readonly checker: HealthChecker;
   /** The clock that timestamps check states. */
   readonly nowMs: () => number;
   readonly wallMs: () => number;
@@ -143,7 +143,7 @@ export class DirectorHealth {
    */
   readonly #awaitingRoute = new Map<string, CheckState>();
   /** The references to Secrets and ConfigMaps in the checks, by service. */
-  #uses: ReadonlyMap<string, readonly ReferenceUse[]> = emptyMap;
+  #referenceUses: ReadonlyMap<string, readonly ReferenceUse[]> = emptyMap;
   #referencesVersion = 0;
   /** Each probe, with the certificates from its Secrets and ConfigMaps filled in. */
   readonly #filledProbes = new WeakMap<Probe, Probe>();
@@ -164,7 +164,7 @@ export class DirectorHealth {
   }
 
   readonly #stateOf: HealthObservations['stateOf'] = (entry) =>
-    this.#awaitingRoute.get(entry) ?? this.#options.checkStates.stateOf(entry);
+    this.#awaitingRoute.get(entry) ?? this.#options.checker.stateOf(entry);
 
   /**
    * Applies the results of health checks to a desired state.
@@ -177,12 +177,12 @@ export class DirectorHealth {
     isUplinkDown: boolean,
     caches = new Caches(),
   ): StateWithHealth {
-    const { checkStates, nowMs, wallMs } = this.#options;
+    const { checker, nowMs, wallMs } = this.#options;
     const wasIsolated = this.#options.wasIsolated === true && this.#services === undefined;
-    const servicesWithResults = checkStates.takeChanged()?.map(serviceOfEntry);
+    const servicesWithResults = checker.takeChanged()?.map(serviceOfEntry);
     const servicesWithEdits = this.#updateChecks(desired, table, caches);
     const now = nowMs();
-    const view: HealthObservations = {
+    const healthView: HealthObservations = {
       stateOf: this.#stateOf,
       kernelWeightOf: (service, server) => table.get(service)?.realServers.get(server)?.config.weight,
       isUplinkDown,
@@ -190,12 +190,12 @@ export class DirectorHealth {
     };
     const changed = servicesWithResults && new Set([...servicesWithResults, ...servicesWithEdits]);
     const result = applyHealth(
-      { desired, observations: view, memory: this.#state.memory, changed, nowMs: now },
+      { desired, observations: healthView, memory: this.#state.memory, changed, nowMs: now },
       caches,
     );
     const { memory } = result;
     const isProberLate = this.#isProberLate(now);
-    this.#transitions.compare(this.#state.memory, memory);
+    this.#transitions.countTransitions(this.#state.memory, memory);
     const problems = this.#options.references?.problems ?? noHealth.problems;
     const { desired: effective = result.desired, refusing = emptyMap } =
       this.#options.refusing?.apply(result.desired, caches) ?? {};
@@ -211,19 +211,19 @@ export class DirectorHealth {
   /** Recomputed at most once a second, because it iterates over all probes. */
   #isProberLate(nowMs: number): boolean {
     if (nowMs - this.#lateness.atMs >= lateCheckIntervalMs)
-      this.#lateness = { atMs: nowMs, isLate: this.#options.checkStates.proberHealth().overdue > 0 };
+      this.#lateness = { atMs: nowMs, isLate: this.#options.checker.proberHealth().overdue > 0 };
     return this.#lateness.isLate;
   }
 
   readStats(): HealthStats {
-    const { checkStates } = this.#options;
+    const { checker } = this.#options;
     return {
       memory: this.#state.memory,
       refusing: this.#state.refusing,
       transitions: this.#transitions.counts,
-      totals: checkStates.totals(),
-      prober: checkStates.proberHealth(),
-      recordOf: (entry) => checkStates.recordOf(entry),
+      totals: checker.totals(),
+      prober: checker.proberHealth(),
+      recordOf: (entry) => checker.recordOf(entry),
     };
   }
 
@@ -234,7 +234,7 @@ export class DirectorHealth {
   async close(): Promise<void> {
     this.#options.refusing?.close();
     this.#options.references?.close();
-    await this.#options.checkStates.close();
+    await this.#options.checker.close();
   }
 
   /** Tells the prober about the services whose checks may have changed. @returns their keys */
@@ -278,7 +278,7 @@ export class DirectorHealth {
       const [server, check] = [checked.get(described.id), this.#deferWithoutRoute(described, table)];
       return server === undefined || check === undefined ? [] : this.#resolveReferences(check, server);
     });
-    this.#options.checkStates.setChecks(checks, [...goneEntries, ...this.#awaitingRoute.keys()]);
+    this.#options.checker.setChecks(checks, [...goneEntries, ...this.#awaitingRoute.keys()]);
     return keys;
   }
 
@@ -287,8 +287,8 @@ export class DirectorHealth {
     const { references } = this.#options;
     if (references === undefined) return [];
     const haveContentsChanged = this.#referencesVersion !== references.version;
-    if (uses !== this.#uses) references.setUses(distinct([...uses.values()].flat()));
-    this.#uses = uses;
+    if (uses !== this.#referenceUses) references.setUses(distinct([...uses.values()].flat()));
+    this.#referenceUses = uses;
     this.#referencesVersion = references.version;
     return haveContentsChanged ? uses.keys() : [];
   }
@@ -298,12 +298,12 @@ export class DirectorHealth {
    * initial check state, and the check later resumes from that state.
    */
   #deferWithoutRoute(check: Check, table: Table): Check | undefined {
-    const { checkStates, nowMs } = this.#options;
+    const { checker, nowMs } = this.#options;
     const savedState = this.#awaitingRoute.get(check.id);
     if (!hasProbeRoute(check, table)) {
       this.#awaitingRoute.set(
         check.id,
-        savedState ?? checkStates.stateOf(check.id) ?? firstCheckState(check.start, nowMs()),
+        savedState ?? checker.stateOf(check.id) ?? firstCheckState(check.start, nowMs()),
       );
       return undefined;
     }
@@ -317,12 +317,14 @@ export class DirectorHealth {
    */
   #resolveReferences(check: Check, server: CheckedServer): Check {
     const { references } = this.#options;
-    const before = this.#unresolvedChecks.get(check.id);
+    const unresolved = this.#unresolvedChecks.get(check.id);
     this.#unresolvedChecks.delete(check.id);
     if (references === undefined || tlsReferences(check.probe.spec.tls) === undefined) return check;
     const probe = this.#fillProbe(check.probe, server, references);
     const start =
-      before !== undefined && isEqualJson(before.check, server.check) ? before.start : check.start;
+      unresolved !== undefined && isEqualJson(unresolved.check, server.check)
+        ? unresolved.start
+        : check.start;
     if (probe === check.probe) this.#unresolvedChecks.set(check.id, { check: server.check, start });
     return { ...check, probe, start };
   }
@@ -332,7 +334,7 @@ export class DirectorHealth {
    * compared by identity.
    */
   #fillProbe(probe: Probe, { server }: CheckedServer, references: CheckReferences): Probe {
-    const spec = references.fill(probe.spec, namespaceOf(server.owner));
+    const spec = references.fillReferences(probe.spec, namespaceOf(server.owner));
     if (spec === probe.spec) return probe;
     const last = this.#filledProbes.get(probe);
     if (last?.spec === spec) return last;
@@ -402,7 +404,7 @@ export function openDirectorHealth(options: {
       connect: createTcpProbe(timers),
       onChange: options.onCheckStatesChanged,
     }),
-    checkStates: checker,
+    checker,
     nowMs: sharedNowMs,
     wallMs: () => clock.wallMs(),
     references,

@@ -11,7 +11,7 @@ import {
   takeOutRefusingServers,
   type DesiredState,
 } from '#plan';
-import { maxProbedPorts, portProbeMs, toReply, type ClosedPortsOptions } from './closed-ports.ts';
+import { maxProbedPorts, portProbeMs, toPortReply, type ClosedPortsOptions } from './closed-ports.ts';
 import { DirectorHealth, createFixedChecker } from './director-health.ts';
 
 /** The servers whose port is closed. It maps `formatEntry` (service and server) to the key of the server alone. */
@@ -20,22 +20,25 @@ type RefusingEntries = ReadonlyMap<string, string>;
 /**
  * Returns a `DirectorHealth` that sends no probes. As in a director's first reconcile, it infers each server's health
  * from its weight in the kernel.
- * @param refusing the servers with a closed port, which count as healthy but keep their weight of 0
+ * @param refusingEntries the servers with a closed port, which count as healthy but keep their weight of 0
  */
-export function previewHealth(nowMs: () => number, refusing: RefusingEntries = emptyMap): DirectorHealth {
+export function previewHealth(
+  nowMs: () => number,
+  refusingEntries: RefusingEntries = emptyMap,
+): DirectorHealth {
   const checkStates = new Map<string, CheckState>();
   // `New` says that a server has only just begun to refuse connections, so that it is not reported yet.
-  const refusals = new Map([...refusing.values()].map((name) => [name, 'New'] as const));
+  const refusals = new Map([...refusingEntries.values()].map((name) => [name, 'New'] as const));
   return new DirectorHealth({
     nowMs,
     wallMs: nowMs,
-    checkStates: {
+    checker: {
       ...createFixedChecker((entry) => checkStates.get(entry)),
       setChecks: (checks) => {
         for (const { id, start } of checks)
           checkStates.set(
             id,
-            firstCheckState(refusing.has(id) ? { kind: 'kept', isUp: true } : start, nowMs()),
+            firstCheckState(refusingEntries.has(id) ? { kind: 'kept', isUp: true } : start, nowMs()),
           );
       },
     },
@@ -74,7 +77,7 @@ export async function findRefusingServers(
   const closed = new Set<string>();
   await Promise.all(
     [...servers].slice(0, maxProbedPorts).map(async ([name, { rip, port }]) => {
-      if (toReply(await connect({ ip: rip, port }, portProbeMs)) === 'Refused') closed.add(name);
+      if (toPortReply(await connect({ ip: rip, port }, portProbeMs)) === 'Refused') closed.add(name);
     }),
   );
   return new Map([...entries].filter(([, name]) => closed.has(name)));

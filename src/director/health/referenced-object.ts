@@ -23,7 +23,7 @@ const tlsSecretType = 'kubernetes.io/tls';
  * Reads the value that a check needs from a Secret or ConfigMap.
  * @param key the key in a ConfigMap; a Secret has fixed keys
  */
-export function readContent(kind: ReferencedKind, object: KubeObject, key: string): ContentResult {
+export function readReferencedPem(kind: ReferencedKind, object: KubeObject, key: string): ContentResult {
   return kind === 'ConfigMap' ? readCaCertificates(object, key) : readCertificate(object);
 }
 

@@ -64,7 +64,7 @@ export class RefusingServers {
     this.#closedPorts = new ClosedPorts({
       ...options,
       after: (delayMs, callback) => this.#after(delayMs, callback),
-      // Whether a service that may take this server out still has it.
+      // A closed port matters as long as its server is in a service that may take it out.
       isNeeded: (server) => {
         const desired = this.#desired;
         return (
@@ -115,7 +115,7 @@ export class RefusingServers {
 
   close(): void {
     this.#isClosed = true;
-    for (const stop of this.#timerCancellers) stop();
+    for (const cancelTimer of this.#timerCancellers) cancelTimer();
   }
 
   /** Probes the server that has sent a reset, takes it out if its port is closed, and decides about its resets. */
@@ -175,7 +175,7 @@ export class RefusingServers {
    */
   #hasOpenServer({ key }: DesiredVirtualService): boolean {
     const service = this.#desired?.services.get(formatVirtualServiceKey(key));
-    return service !== undefined && !listWeightedNatServers(service).every(this.#closedPorts.has);
+    return service !== undefined && !listWeightedNatServers(service).every(this.#closedPorts.isClosed);
   }
 
   /**
@@ -190,11 +190,11 @@ export class RefusingServers {
     // A server that has been out for a while gets clients only from a service whose servers are all out. Only such
     // services can have caused the reset, so the others are skipped.
     const affected = closedPorts.hasBeenClosedFor(server, decisionMs)
-      ? services.filter((service) => listWeightedNatServers(service).every(closedPorts.has))
+      ? services.filter((service) => listWeightedNatServers(service).every(closedPorts.isClosed))
       : services;
     if (affected.length === 0 || (await closedPorts.probe(server)) !== 'Refused') return [];
     const hasAlternative = await Promise.all(affected.map((service) => this.#probeOthers(service, server)));
-    return affected.filter((_, index) => hasAlternative[index] === true && closedPorts.has(server));
+    return affected.filter((_, index) => hasAlternative[index] === true && closedPorts.isClosed(server));
   }
 
   /**
@@ -203,7 +203,7 @@ export class RefusingServers {
    */
   async #probeOthers(service: DesiredVirtualService, refusingServer: RealServerKey): Promise<boolean> {
     const closedPorts = this.#closedPorts;
-    const { has: isOut } = closedPorts;
+    const { isClosed: isOut } = closedPorts;
     const servers = listWeightedNatServers(service).toSorted((a, b) => Number(isOut(a)) - Number(isOut(b)));
     const replies = new Map<RealServerKey, Promise<PortReply>>();
     let hasAccepted = false;
@@ -212,9 +212,9 @@ export class RefusingServers {
       hasAccepted = await isAnyAccepted([...replies.values()]);
       if (hasAccepted) break;
     }
-    // If no server accepts, the refusing ones are still marked as closed, provided that another is already out. Once
-    // all are marked, all get clients again. That lets a server work that refuses only the director and not its
-    // clients.
+    // If no server accepts, the refusing ones are still marked as closed, provided that one server is already out. Once
+    // all servers are marked, they all get clients again. This helps if a server refuses the director's probes but
+    // accepts clients.
     if (!hasAccepted && !servers.some(isOut)) return false;
     closedPorts.add(refusingServer, { hasRefusedClient: true });
     for (const [server, reply] of replies)
@@ -225,9 +225,12 @@ export class RefusingServers {
   }
 
   #after(delayMs: number, callback: () => void): () => void {
-    const cancel = (): void => void (this.#timerCancellers.delete(stop) && stop());
-    const stop = this.#options.timers.after(delayMs, () => this.#timerCancellers.delete(stop) && callback());
-    this.#timerCancellers.add(stop);
+    const cancel = (): void => void (this.#timerCancellers.delete(cancelTimer) && cancelTimer());
+    const cancelTimer = this.#options.timers.after(
+      delayMs,
+      () => this.#timerCancellers.delete(cancelTimer) && callback(),
+    );
+    this.#timerCancellers.add(cancelTimer);
     if (this.#isClosed) cancel();
     return cancel;
   }

@@ -30,7 +30,7 @@ export class TransitionCounter {
     return { up: { ...this.#up }, down: { ...this.#down } };
   }
 
-  compare(before: HealthMemory, after: HealthMemory): void {
+  countTransitions(before: HealthMemory, after: HealthMemory): void {
     for (const { oldValue: last, newValue: health } of listEdits(before.services, after.services)) {
       if (last === undefined || health === undefined) continue;
       for (const [serverKey, server] of health.servers) {

@@ -69,10 +69,10 @@ export class HealthTransitions {
   ): Generator<Transition> {
     const isLost = !health.isQuorumMet;
     const hasQuorumChanged = isLost !== this.#withoutQuorum.has(key);
-    const hasPanicChanged = health.isPanicking !== (last?.isPanicking === true && isProbed(last));
-    if (hasPanicChanged && (!health.isPanicking || isProbed(health)))
+    const hasPanicChanged = health.isPanicking !== (last?.isPanicking === true && areAllServersProbed(last));
+    if (hasPanicChanged && (!health.isPanicking || areAllServersProbed(health)))
       yield describeService(key, health, health.isPanicking ? 'HealthIgnored' : 'HealthHeeded');
-    if (!hasQuorumChanged || (isLost && last?.isQuorumMet !== true && !isProbed(health))) return;
+    if (!hasQuorumChanged || (isLost && last?.isQuorumMet !== true && !areAllServersProbed(health))) return;
     if (isLost) this.#withoutQuorum.add(key);
     else this.#withoutQuorum.delete(key);
     const transition = describeService(key, health, isLost ? 'QuorumLost' : 'QuorumRegained');
@@ -119,13 +119,15 @@ const refusalTransitions = {
   back: ['Normal', 'ServerUp', 'gets new clients again', 'it accepts connections, or no other is left'],
 } as const;
 
-/** A server that is down without a reason has not been probed by this process. */
+/**
+ * Returns `Unprobed` for a server that is down without a failure reason, because this process has not probed it yet.
+ */
 function stateOf({ isUp, checkState }: ServerHealth): 'Up' | 'Down' | 'Unprobed' {
   if (isUp) return 'Up';
   return checkState?.isUp === false && checkState.reason === undefined ? 'Unprobed' : 'Down';
 }
 
-function isProbed({ servers, counts }: ServiceHealth): boolean {
+function areAllServersProbed({ servers, counts }: ServiceHealth): boolean {
   return counts.total > 0 && [...servers.values()].every((server) => stateOf(server) !== 'Unprobed');
 }
 
@@ -169,10 +171,11 @@ function describeDown(
   health: ServerHealth,
   hasStandbys: boolean,
 ): ServerTransition {
-  // Two failures are expected, and are no warning: that of a terminating pod, and that of a database primary that has
-  // become a replica (a standby), which responds to the check that it wants no clients.
-  const isLeaving = server.intent !== 'Serving' && server.intent !== 'Drained' && !server.isSorry;
-  const isExpected = isLeaving || (hasStandbys && isDecliningClients(health.checkState?.reason));
+  // Two failures are expected, and are no warning. One is that of a server that is out of use anyway, such as a
+  // terminating pod. The other is that of a database primary that has become a replica (a standby), and responds to the
+  // check that it wants no clients.
+  const isOutOfUse = server.intent !== 'Serving' && server.intent !== 'Drained' && !server.isSorry;
+  const isExpected = isOutOfUse || (hasStandbys && isDecliningClients(health.checkState?.reason));
   const cause = describeFailure(server, health) ?? 'it has failed too often';
   return {
     type: isExpected ? 'Normal' : 'Warning',

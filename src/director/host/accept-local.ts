@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import type { Uplink } from '#plan';
 
 /** Lists the uplinks that accept IPv4 packets from an address of this host (fib_validate_source). */
-export function listAcceptingLocal(uplinks: readonly Uplink[]): readonly string[] {
+export function listUplinksAcceptingLocal(uplinks: readonly Uplink[]): readonly string[] {
   // For both settings, the higher of the interface's value and that of `all` applies.
   const effective = (name: string, setting: string): number =>
     Math.max(read('all', setting), read(name, setting));

@@ -8,10 +8,10 @@ import { probeTimeoutMs, probeRepeatMs } from '#restart';
 const recheckMs = 10_000;
 /**
  * After the first reply from another host, the next probe comes this soon, because a load balancer that we replace may
- * be about to release the address. The same applies when a VIP becomes shared, which gives the director that holds it a
- * head start in the VRRP election.
+ * be about to release the address. The same delay applies when a VIP becomes shared (VRRP decides which director holds
+ * it). The director that has the VIP then gets a head start in the election.
  */
-const headStartMs = 2000;
+const firstRecheckMs = 2000;
 /**
  * A host that takes one of our VIPs may not announce it: Linux does not when a user adds an address. Each VIP is
  * therefore probed at this interval, with at most `probesPerCheck` probes per drift check.
@@ -21,7 +21,7 @@ const probesPerCheck = 256;
 /**
  * When another host announces one of our bound VIPs, that conflict is reported for this long after it was last seen.
  */
-const conflictMs = 60_000;
+const conflictReportMs = 60_000;
 
 interface PendingProbe {
   readonly binding: VipBinding;
@@ -55,11 +55,11 @@ export class AddressConflicts {
   readonly #bound = new Map<IpAddress, VipBinding>();
   /** Addresses that another host held, and that a new probe found free. */
   #freed: ReadonlySet<IpAddress> = new Set();
-  #awaited: readonly IpAddress[] = [];
+  #vipsAwaitingReply: readonly IpAddress[] = [];
   #lastDuplicateCheckMs = Number.NEGATIVE_INFINITY;
   /** Bound VIPs that remain to be probed in the current round. */
   #unprobed: readonly VipBinding[] = [];
-  #changes = 0;
+  #changeCount = 0;
   #addressesOfOthers: readonly IpAddress[] = [];
   #heldByOthers: ReadonlyMap<IpAddress, Holder> = new Map();
   /** The VIPs that this director has bound, and that another host has announced too. */
@@ -82,8 +82,8 @@ export class AddressConflicts {
   }
 
   /** A counter that increases whenever `addressesOfOthers` or `contested` changes. */
-  get changes(): number {
-    return this.#changes;
+  get changeCount(): number {
+    return this.#changeCount;
   }
 
   /** Addresses that are not bound because other hosts hold them. The list keeps its identity while unchanged. */
@@ -103,35 +103,35 @@ export class AddressConflicts {
     return [...describe(this.#heldByOthers, false), ...describe(this.#announcedByOthers, true)];
   }
 
-  /** Addresses that the last `select` withheld to give other hosts time to reply. */
-  get awaited(): readonly IpAddress[] {
-    return this.#awaited;
+  /** Addresses that the last `selectApplicable` withheld to give other hosts time to reply. */
+  get vipsAwaitingReply(): readonly IpAddress[] {
+    return this.#vipsAwaitingReply;
   }
 
   /**
    * Returns the changes that may be applied now. A binding is withheld while its probe is pending, and `wakeAfterMs`
    * tells when to call again. If another host replies, the binding is dropped and its address appears in `contested`.
-   * @param listStarting returns the VIPs whose servers are not ready yet. They are not bound yet, because that would
+   * @param listStartingVips returns the VIPs whose servers are not ready yet. They are not bound yet, because that would
    * take the clients from a load balancer that we replace, and refuse them.
    */
-  select(
+  selectApplicable(
     changes: readonly Change[],
     nowMs: number,
-    listStarting?: () => ReadonlySet<IpAddress>,
+    listStartingVips?: () => ReadonlySet<IpAddress>,
   ): { readonly changes: readonly Change[]; readonly wakeAfterMs: number | undefined } {
     const desired = changes.flatMap((change) =>
       change.type === 'bindVip' && this.#needsProbe(change.binding) ? [change.binding] : [],
     );
-    this.#awaited = [];
+    this.#vipsAwaitingReply = [];
     if (desired.length === 0 || !this.#isProbing) return { changes, wakeAfterMs: undefined };
     const freed = this.#freed;
     this.#freed = new Set();
     const free = this.#probe(
       desired.filter(({ vip }) => !this.#heldByOthers.has(vip) && !freed.has(vip)),
       nowMs,
-      listStarting?.(),
+      listStartingVips?.(),
     );
-    this.#awaited = desired.flatMap(({ vip }) =>
+    this.#vipsAwaitingReply = desired.flatMap(({ vip }) =>
       this.#pendingProbes.has(vip) && !this.#heldByOthers.has(vip) ? [vip] : [],
     );
     const bindingsToProbe = new Set(desired);
@@ -143,12 +143,13 @@ export class AddressConflicts {
         // host.
         return withheld.has(change.binding) ? [] : { ...change, isRepair: false };
       }),
-      wakeAfterMs: this.#awaited.length > 0 ? this.#nextStepInMs(nowMs) : undefined,
+      wakeAfterMs: this.#vipsAwaitingReply.length > 0 ? this.#nextStepInMs(nowMs) : undefined,
     };
   }
 
   /** Records VIPs that are already on the host, bound by an earlier process or through failover. */
   adopt(bindings: readonly VipBinding[]): void {
+    // The announced bindings come last, so that the one on the uplink remains for an `isDual` VIP.
     for (const binding of bindings.toSorted((a, b) => Number(a.announce) - Number(b.announce)))
       this.#bound.set(binding.vip, binding);
   }
@@ -156,8 +157,8 @@ export class AddressConflicts {
   /** Handles VIPs that have started or stopped being shared with other directors. */
   followSharing({ released, isNewlyShared }: SharedVipChange, nowMs: number): void {
     for (const vip of released) this.#bound.delete(vip);
-    // The reply is backdated, so that the next probe is due after `headStartMs` instead of `recheckMs`.
-    const heardMs = nowMs + headStartMs - recheckMs;
+    // The reply is backdated, so that the next probe is due after `firstRecheckMs` instead of `recheckMs`.
+    const heardMs = nowMs + firstRecheckMs - recheckMs;
     this.#heldByOthers = new Map(
       [...this.#heldByOthers].map(([ip, holder]) => [
         ip,
@@ -173,6 +174,7 @@ export class AddressConflicts {
   /** Remembers what was bound and released. */
   record(applied: readonly Change[]): void {
     for (const change of applied) {
+      // Of the two bindings of an `isDual` VIP, only the one on the uplink is recorded.
       if (change.type === 'bindVip' && change.binding.isDual === true && !change.binding.announce) continue;
       if (change.type === 'bindVip') this.#bound.set(change.binding.vip, change.binding);
       // A VIP that moves to another device is bound there before it is released here.
@@ -193,14 +195,15 @@ export class AddressConflicts {
     );
     const conflicts = new Map(
       [...this.#announcedByOthers].filter(
-        ([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < conflictMs,
+        ([ip, { heardMs }]) => this.#bound.has(ip) && nowMs - heardMs < conflictReportMs,
       ),
     );
     for (const [ip, hardwareAddress] of heard) {
       const binding = this.#bound.get(ip);
       if (binding !== undefined) conflicts.set(ip, { binding, hardwareAddress, heardMs: nowMs });
     }
-    if (!isSameMap(hardwareAddresses(conflicts), hardwareAddresses(this.#announcedByOthers))) this.#changes++;
+    if (!isSameMap(hardwareAddresses(conflicts), hardwareAddresses(this.#announcedByOthers)))
+      this.#changeCount++;
     this.#announcedByOthers = conflicts;
     this.#probeDuplicates(nowMs);
     const due = [...this.#heldByOthers.values()].filter(({ heardMs }) => nowMs - heardMs >= recheckMs);
@@ -216,7 +219,7 @@ export class AddressConflicts {
    * Returns the time until replies are read next: after `probeRepeatMs`, or sooner if a probe reaches `probeTimeoutMs`.
    */
   #nextStepInMs(nowMs: number): number {
-    return this.#awaited
+    return this.#vipsAwaitingReply
       .map((vip) => (this.#pendingProbes.get(vip)?.sentMs ?? nowMs) + probeTimeoutMs - nowMs)
       .reduce((soonestMs, leftMs) => (leftMs > 0 ? Math.min(soonestMs, leftMs) : soonestMs), probeRepeatMs);
   }
@@ -244,7 +247,7 @@ export class AddressConflicts {
   #probe(
     bindings: readonly VipBinding[],
     nowMs: number,
-    starting?: ReadonlySet<IpAddress>,
+    startingVips?: ReadonlySet<IpAddress>,
   ): ReadonlySet<IpAddress> {
     if (bindings.length === 0) return new Set();
     const probedBindings = bindings.filter(({ vip }) => this.#pendingProbes.has(vip));
@@ -259,14 +262,14 @@ export class AddressConflicts {
       const hardwareAddress = replies.get(binding);
       if (hardwareAddress !== undefined) {
         this.#pendingProbes.delete(binding.vip);
-        const heardMs = this.#heldByOthers.has(binding.vip) ? nowMs : nowMs + headStartMs - recheckMs;
+        const heardMs = this.#heldByOthers.has(binding.vip) ? nowMs : nowMs + firstRecheckMs - recheckMs;
         this.#setHeldByOthers(
           new Map([...this.#heldByOthers, [binding.vip, { binding, hardwareAddress, heardMs }]]),
         );
       } else if (pending === undefined) {
         toProbe.push(binding);
         this.#pendingProbes.set(binding.vip, { binding, sentMs: nowMs, isRepeated: false });
-      } else if (nowMs - pending.sentMs >= probeTimeoutMs && starting?.has(binding.vip) !== true) {
+      } else if (nowMs - pending.sentMs >= probeTimeoutMs && startingVips?.has(binding.vip) !== true) {
         this.#pendingProbes.delete(binding.vip);
         free.add(binding.vip);
       } else if (!pending.isRepeated && nowMs - pending.sentMs >= probeRepeatMs) {
@@ -280,7 +283,7 @@ export class AddressConflicts {
 
   #setHeldByOthers(holders: ReadonlyMap<IpAddress, Holder>): void {
     if (!isSameMap(hardwareAddresses(holders), hardwareAddresses(this.#heldByOthers))) {
-      this.#changes++;
+      this.#changeCount++;
       this.#addressesOfOthers = listForeignAddresses(
         [...holders].map(([ip, { hardwareAddress }]) => ({ ip, hardwareAddress })),
       );

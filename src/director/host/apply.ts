@@ -10,7 +10,7 @@ import {
 import type { PacketRules, SysctlProfile, VipBinding } from '#host-network';
 import type { Change, DesiredState } from '#plan';
 import type { HostState } from './host-state.ts';
-import { findRestrictedServers } from './restricted-servers.ts';
+import { findChangesAwaitingRanges } from './restricted-servers.ts';
 import type { RetryGate } from './retry-gate.ts';
 
 /** Everything that a change can do to the host. Each method throws or returns an LvsError. */
@@ -85,29 +85,36 @@ export async function applyChanges(changes: readonly Change[], options: ApplyOpt
     }
   };
   /** The services with a change that failed or awaits a retry. */
-  const blocked = new Set<string>();
+  const blockedServices = new Set<string>();
   // The changes that give a service with source ranges its first servers. They must wait for the iptables rules.
-  const restrictedChanges = findRestrictedServers(changes, observed);
-  const dueChanges = selectDue(moveAfterPacketRules(changes, restrictedChanges), gate, nowMs, blocked);
+  const restrictedChanges = findChangesAwaitingRanges(changes, observed);
+  const dueChanges = selectDue(
+    moveAfterPacketRules(changes, restrictedChanges),
+    gate,
+    nowMs,
+    blockedServices,
+  );
   let hasWrittenRules = !changes.some(({ type }) => type === 'setPacketRules');
   // A change with `awaitsRules` needs the new iptables rules, because clients would fail without them.
   const isReady = (change: Change): boolean =>
     restrictedChanges.has(change) || 'awaitsRules' in change
       ? hasWrittenRules
-      : !removesCapacity(change) || !blocked.has(serviceOf(change)) || isDrainedByObject(change, desired);
+      : !removesCapacity(change) ||
+        !blockedServices.has(serviceKeyOf(change)) ||
+        isDrainedByObject(change, desired);
   let waiting = changes.length - dueChanges.length;
   for (const run of groupRuns(dueChanges)) {
     const ready = run.filter(isReady);
     waiting += run.length - ready.length;
     for (const change of run)
-      if (!removesCapacity(change) && !isReady(change)) blocked.add(serviceOf(change));
+      if (!removesCapacity(change) && !isReady(change)) blockedServices.add(serviceKeyOf(change));
     const outcomes = await applyRun(ready, host);
     ready.forEach((change, index) => {
       const outcome = outcomes[index];
       if (outcome === undefined) return;
       recordOutcome(change, outcome);
       if (change.type === 'setPacketRules') hasWrittenRules = outcome === 'done';
-      if (change.type === 'ipvs' && outcome !== 'done') blocked.add(serviceOf(change));
+      if (change.type === 'ipvs' && outcome !== 'done') blockedServices.add(serviceKeyOf(change));
     });
   }
   return {
@@ -132,7 +139,7 @@ function listRestrictedFailures(
     code,
     'Its servers get no clients until the director can write the iptables rules for its source ranges.',
   );
-  return [...Map.groupBy(restrictedChanges, serviceOf).values()].flatMap(([change]) =>
+  return [...Map.groupBy(restrictedChanges, serviceKeyOf).values()].flatMap(([change]) =>
     change?.type === 'ipvs'
       ? { change, error, key: formatChangeKey(change), owner: change.owner, isNew: false }
       : [],
@@ -178,29 +185,29 @@ function moveAfterPacketRules(changes: readonly Change[], moved: ReadonlySet<Cha
 }
 
 /**
- * Leaves out the changes that await a retry, and adds their services to `blocked`. While the creation of a service
- * waits, its other changes are left out too.
+ * Leaves out the changes that await a retry, and adds their services to `blockedServices`. While the creation of a
+ * service waits, its other changes are left out too.
  */
 function selectDue(
   changes: readonly Change[],
   gate: RetryGate,
   nowMs: number,
-  blocked: Set<string>,
+  blockedServices: Set<string>,
 ): readonly Change[] {
   if (gate.isEmpty) return changes;
   const missingServices = new Set<string>();
-  const isOpen = (change: Change): boolean =>
+  const isDue = (change: Change): boolean =>
     gate.isOpen(formatChangeKey(change), () => describeRequest(change), nowMs);
   return changes.filter((change) => {
     if (change.type === 'ipvs') {
       const service = formatVirtualServiceKey(change.operation.service);
       if (missingServices.has(service)) return false;
-      if (isOpen(change)) return true;
+      if (isDue(change)) return true;
       if (change.operation.type === 'addVirtualService') missingServices.add(service);
-      if (!removesCapacity(change)) blocked.add(service);
+      if (!removesCapacity(change)) blockedServices.add(service);
       return false;
     }
-    return isOpen(change);
+    return isDue(change);
   });
 }
 
@@ -275,10 +282,10 @@ function removesCapacity(change: Change): boolean {
 function isDrainedByObject(change: Change, desired: Pick<DesiredState, 'services'>): boolean {
   if (change.type !== 'ipvs' || !('realServer' in change.operation)) return false;
   const realServer = formatRealServerKey(change.operation.realServer);
-  return desired.services.get(serviceOf(change))?.realServers.has(realServer) ?? false;
+  return desired.services.get(serviceKeyOf(change))?.realServers.has(realServer) ?? false;
 }
 
-function serviceOf(change: Change): string {
+function serviceKeyOf(change: Change): string {
   return change.type === 'ipvs' ? formatVirtualServiceKey(change.operation.service) : '';
 }
 

@@ -23,10 +23,11 @@ import type { ClusterFacts, DirectorFacts, Uplink } from '#plan';
 
 /**
  * What the director has observed of its host, together with its configuration. `knownUplinks` includes the uplinks that
- * are down, `defaultDevices` are the interfaces of the default route, and `conntrackStateRules` says how firewalls treat the
- * states of conntrack. `hasOtherFirewall` means a firewall that our iptables rules cannot override.
+ * are down, and `defaultDevices` are the interfaces of the default route. `conntrackStateRules` says how firewalls
+ * treat the states of conntrack, for example whether they drop INVALID packets. `hasOtherFirewall` means a firewall
+ * that our iptables rules cannot override.
  */
-export interface FactsInput extends Pick<
+export interface HostFactsInput extends Pick<
   DirectorFacts,
   'knownUplinks' | 'defaultDevices' | 'hasOtherFirewall' | 'conntrackStateRules'
 > {
@@ -39,7 +40,7 @@ export interface FactsInput extends Pick<
   /** The chains in which other programs' iptables rules deny packets. */
   readonly denyingChains: readonly HostChain[];
   /** Whether a SYN flood is under way. @default false */
-  readonly isFlooded?: boolean | undefined;
+  readonly isSynFlooded?: boolean | undefined;
   /** Whether the kernel supports the macvlan devices through which pods on directors are reached. */
   readonly hasNodePaths?: boolean | undefined;
   /** The memory that the kernel keeps free for itself, in pages. */
@@ -59,7 +60,7 @@ export interface FactsInput extends Pick<
  * subnets.
  * @throws LvsError LVS_LINK_MISSING when the configuration names an interface that does not exist.
  */
-export function computeFacts(input: FactsInput): DirectorFacts {
+export function computeDirectorFacts(input: HostFactsInput): DirectorFacts {
   const { addresses, links, ownedVips, configuration } = input;
   // The director marks its VIPs with an address protocol number. An address in the ledger (`ownedVips`) remains a VIP
   // even if it was re-added manually without that mark, because it may be serving.
@@ -94,7 +95,7 @@ export function computeFacts(input: FactsInput): DirectorFacts {
     nextHops: input.nextHops,
     addressesOfOthers: input.addressesOfOthers,
     ...describeFirewalls(input),
-    isFlooded: input.isFlooded,
+    isFlooded: input.isSynFlooded,
     hasNodePaths: input.hasNodePaths,
     otherDirectors: listOtherDirectors(input, hostAddresses),
     failover: describeFailover(configuration, input.cluster),
@@ -114,15 +115,16 @@ export function computeFacts(input: FactsInput): DirectorFacts {
 }
 
 /**
- * Describes the host's firewalls for the plan. If the configuration forbids the director to open a firewall, all our
- * packets pass through that firewall's rules. It is then assumed to drop those that conntrack finds invalid.
+ * Describes the host's firewalls for the plan. If the configuration forbids the director to open a firewall
+ * (`leavesFirewallAlone`), all our packets pass through that firewall's rules. The firewall is then assumed to drop the
+ * packets that conntrack finds invalid.
  */
 function describeFirewalls({
   configuration,
   denyingChains,
   conntrackStateRules,
   hasOtherFirewall,
-}: FactsInput): Partial<DirectorFacts> {
+}: HostFactsInput): Partial<DirectorFacts> {
   if (configuration.firewall === 'Manage' || denyingChains.every((chain) => chain.endsWith('PREROUTING')))
     return { denyingChains, conntrackStateRules, hasOtherFirewall };
   return {
@@ -161,7 +163,7 @@ function listLoopbackVips(
 }
 
 function listOtherDirectors(
-  { cluster, configuration }: Pick<FactsInput, 'cluster' | 'configuration'>,
+  { cluster, configuration }: Pick<HostFactsInput, 'cluster' | 'configuration'>,
   hostAddresses: readonly ObservedAddress[],
 ): readonly IpAddress[] | undefined {
   const all = cluster === undefined ? configuration.failover?.directors : cluster.directorAddresses;

@@ -3,7 +3,7 @@ import { readTotalConnections, type ConnectionTableEntry } from '#ipvs';
 import type { ConnectionFiles } from './connection-files.ts';
 
 /** The connection table is sampled after this many new connections. */
-const checkAfterConnections = 2000;
+const connectionsBetweenSamples = 2000;
 /**
  * The connection table is read in chunks, and a sample ends with the chunk that reaches either limit. A large table
  * that is nearly empty is slowest to read.
@@ -13,10 +13,10 @@ const sampleLimits = { entries: 1900, ms: 250 };
 const minHalfOpen = 500;
 /**
  * How long `isFlooded`, and with it the kernel's `drop_entry`, stays on after the last sign of a flood. The kernel
- * looks at a random 32nd of its table each second (ip_vs_random_dropentry), so that 1 entry of 300 is left after 180
- * seconds.
+ * looks at a random 32nd of its table each second (ip_vs_random_dropentry), so only 1 in 300 half-open entries is left
+ * after 180 seconds.
  */
-const defenceMs = 180_000;
+const floodDefenceMs = 180_000;
 
 /**
  * Detects a flood of spoofed SYNs. A persistent service keeps each such client for its whole timeout, unless the kernel
@@ -64,7 +64,7 @@ export class FloodMonitor {
     const total = readTotalConnections(stats);
     // The counter restarts from 0 when a user resets it.
     const before = Math.min(this.#connectionsSeen ?? 0, total);
-    if (total - before < checkAfterConnections) {
+    if (total - before < connectionsBetweenSamples) {
       this.#connectionsSeen = before;
       return false;
     }
@@ -86,6 +86,7 @@ export class FloodMonitor {
     // A persistence entry has no client port.
     const connections = sample.filter(({ clientPort }) => clientPort !== 0).length;
     const halfOpen = sample.filter(({ state }) => state === 'SYN_RECV').length;
-    if (halfOpen >= minHalfOpen && halfOpen * 2 > connections) this.#isFloodedUntilMs = nowMs + defenceMs;
+    if (halfOpen >= minHalfOpen && halfOpen * 2 > connections)
+      this.#isFloodedUntilMs = nowMs + floodDefenceMs;
   }
 }

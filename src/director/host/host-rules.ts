@@ -99,7 +99,7 @@ export class HostRules {
    * Notes whether it was a director that turned on `net.ipv4.vs.conntrack`, which the table in nftables depends on.
    * @param before the values of sysctls before a director first wrote them
    */
-  noteSysctls(before: Readonly<Record<string, string>>): void {
+  noteOriginalSysctls(before: Readonly<Record<string, string>>): void {
     if (this.#hasEnabledConntrack || before[conntrackPath] !== '0') return;
     this.#hasEnabledConntrack = true;
     this.#syncNftables();

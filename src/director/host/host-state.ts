@@ -14,7 +14,7 @@ import type {
 import type { NetlinkCounters } from '#netlink';
 import type { ObservedState } from '#plan';
 import type { ConnectionFiles } from './connection-files.ts';
-import type { Repairs } from './repairs.ts';
+import type { BackoffRepairGate } from './repairs.ts';
 import type { UplinkHistory } from './uplink-history.ts';
 
 /** What a director knows of its host. `version` changes whenever any part may differ from before. */
@@ -81,7 +81,7 @@ export interface HostOptions {
   /** Set if the director shares its VIPs with others. VIPs, probes and rules then go through it. */
   readonly failover?: Failover | undefined;
   /** Runs the repairs that are made between reconciles, such as those of routes. @default only reconciles repair */
-  readonly repairs?: Repairs;
+  readonly repairs?: BackoffRepairGate;
   readonly client: IpvsClient;
   readonly hostNetwork: HostNetwork;
   readonly configuration: DirectorConfiguration;

@@ -37,7 +37,8 @@ export class HostSysctls {
   observe(desired: SysctlProfile, isDriftCheck: boolean): boolean {
     if (!isDriftCheck && desired === this.#desired) return false;
     const values = new Map(this.#hostNetwork.sysctls.read(desired.keys()));
-    // In `Report` mode the director cannot toggle this sysctl, so both 0 and 1 are accepted.
+    // The director toggles `expire_nodest_conn` between 0 and 1. In `Report` mode it cannot, so the kernel's value is
+    // ignored, and the last value that it asked for counts as observed.
     const desiredValue = desired.get(expireNodestConnPath);
     if (this.#mode === 'Report' && desiredValue !== undefined)
       values.set(expireNodestConnPath, this.#values.get(expireNodestConnPath) ?? desiredValue);
@@ -68,8 +69,8 @@ export class HostSysctls {
   }
 
   /**
-   * Records that `expire_nodest_conn` is 0, before the director raises it for a while. Otherwise, after a crash, the
-   * raised value would be taken for the administrator's.
+   * Records 0 as the original value of `expire_nodest_conn`, before the director raises it for a while. Otherwise,
+   * after a crash, the raised value would be taken for the administrator's.
    */
   recordOriginal(profile: SysctlProfile): void {
     const path = expireNodestConnPath;

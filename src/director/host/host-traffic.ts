@@ -49,7 +49,7 @@ export class HostTraffic {
    * Lists the neighbours that do not reply to ARP or neighbour discovery. With `pending`, it lists only those that the
    * kernel is still probing.
    */
-  listUnresolved(which?: 'pending'): readonly IpAddress[] {
+  listUnresolvedNeighbours(which?: 'pending'): readonly IpAddress[] {
     return this.#options.hostNetwork.routes.listUnresolvedNeighbours(which);
   }
 
@@ -106,7 +106,7 @@ export class HostTraffic {
     for (const name of keys) {
       const key = this.#table.table.get(name)?.key;
       if (key === undefined) continue;
-      // The file can skip services while another network namespace has some.
+      // /proc/net/ip_vs can omit services while another network namespace has some.
       const listedCounts = reading?.get(procServiceName(key));
       for (const counts of listedCounts === undefined && mayQuery
         ? this.#countByNetlink(key)

@@ -30,7 +30,7 @@ import { NodePathReconciler } from './node-path-reconciler.ts';
 import { OrphanedConnections } from './orphaned-connections.ts';
 import { logRestored } from './repairs.ts';
 import { ResetFilter } from './reset-filter.ts';
-import { extendHistory, noHistory } from './uplink-history.ts';
+import { extendUplinkHistory, emptyUplinkHistory } from './uplink-history.ts';
 
 /**
  * Reads and writes a director's host: IPVS table, addresses, iptables rules and sysctls. Reading is cheap while nothing
@@ -51,18 +51,18 @@ export class Host implements HostWriter {
   #links: readonly ObservedLink[] = [];
   #addresses: readonly ObservedAddress[] = [];
   #nextHops: readonly IpAddress[] = [];
-  #uplinkHistory = noHistory;
+  #uplinkHistory = emptyUplinkHistory;
   readonly #conflicts: AddressConflicts;
   readonly #floods: FloodMonitor | undefined;
   readonly #sysctls: HostSysctls;
   readonly #rules: HostRules;
   /** Keeps the macvlan devices through which pods on directors are reached. */
   readonly #nodePaths: NodePathReconciler;
-  #failedRestore: LvsError | undefined;
+  #restoreError: LvsError | undefined;
   #announcementProblem: LvsError | undefined;
   #isFirstCheck = true;
   #hasSetTimeouts = false;
-  #needsOrderCheck = false;
+  #needsAddressOrderCheck = false;
   #needsRoutingCheck = false;
 
   constructor(options: HostOptions) {
@@ -86,7 +86,7 @@ export class Host implements HostWriter {
 
   get state(): HostState {
     return {
-      version: this.#version + this.#conflicts.changes,
+      version: this.#version + this.#conflicts.changeCount,
       table: this.#table.table,
       links: this.#links,
       addresses: this.#addresses,
@@ -94,7 +94,7 @@ export class Host implements HostWriter {
       uplinkHistory: this.#uplinkHistory,
       addressesOfOthers: this.#conflicts.addressesOfOthers,
       isFlooded: this.#floods?.isFlooded ?? false,
-      hasNodePaths: this.#nodePaths.isPossible,
+      hasNodePaths: this.#nodePaths.canCreateDevices,
       ...this.#rules.state,
       sysctls: this.#sysctls.values,
     };
@@ -109,7 +109,7 @@ export class Host implements HostWriter {
    * Checks for a flood of half-open connections.
    * @param nowMs monotonic time
    */
-  checkForFlood(nowMs: number): void {
+  checkForSynFlood(nowMs: number): void {
     const wasFlooded = this.#floods?.isFlooded;
     this.#floods?.check(nowMs);
     if (this.#floods?.isFlooded !== wasFlooded) this.#version++;
@@ -161,7 +161,7 @@ export class Host implements HostWriter {
       this.#version++;
     } else if (isFull || isDriftCheck) {
       if (this.#tableChecks.check(isFull)) this.#version++;
-    } else if (!this.#table.isTrusted && this.#table.loadIfDrifted()) this.#version++;
+    } else if (!this.#table.isCacheValid && this.#table.loadIfDrifted()) this.#version++;
 
     if (this.#vips.pollAddressesChanged() || isFull) this.#observeAddresses();
     if ((isFull || isDriftCheck) && this.#rules.observe(this.#isFirstCheck)) this.#version++;
@@ -174,8 +174,8 @@ export class Host implements HostWriter {
     readonly isFull: boolean;
     readonly isDriftCheck: boolean;
   }): Promise<void> {
-    if (!this.#table.isTrusted || (check.isDriftCheck && this.#tableChecks.isReadingDue(check.isFull)))
-      await this.#table.withFingerprint(() => this.observe(check));
+    if (!this.#table.isCacheValid || (check.isDriftCheck && this.#tableChecks.isReadingDue(check.isFull)))
+      await this.#table.withPrefetchedFingerprint(() => this.observe(check));
     else this.observe(check);
   }
 
@@ -247,22 +247,24 @@ export class Host implements HostWriter {
 
   /**
    * Moves VIPs behind the host's own address on their interface, by removing and adding them. Otherwise the kubelet
-   * could take a VIP for the node's address. Shared VIPs are only removed here, and `restoreLosses` adds them again.
+   * could take a VIP for the node's address. The VIPs that keepalived manages are only removed here, and
+   * `restoreDeletedEntries` adds them again.
    */
   keepOwnAddressFirst(): void {
-    if (this.#needsOrderCheck) this.#moveVipsBack();
-    this.#needsOrderCheck = false;
+    if (this.#needsAddressOrderCheck) this.#moveVipsBehindOwnAddress();
+    this.#needsAddressOrderCheck = false;
   }
 
-  #moveVipsBack(): void {
+  #moveVipsBehindOwnAddress(): void {
     const { hostNetwork, logger, failover } = this.#options;
     const gateways = failover?.gatewayBindings ?? [];
     const vips = new Set([...ourBindings(this.#addresses), ...gateways].map(({ vip }) => vip));
-    const find = (addresses: readonly ObservedAddress[]) =>
+    const findVipsBeforeOwnAddress = (addresses: readonly ObservedAddress[]) =>
       findLeadingVips(addresses, ({ ip }) => vips.has(ip));
     // With failover, the cached addresses are not in the kernel's order.
-    if (vips.size === 0 || (failover === undefined && find(this.#addresses).length === 0)) return;
-    const leadingVips = find(hostNetwork.observeAddresses());
+    if (vips.size === 0 || (failover === undefined && findVipsBeforeOwnAddress(this.#addresses).length === 0))
+      return;
+    const leadingVips = findVipsBeforeOwnAddress(hostNetwork.observeAddresses());
     if (leadingVips.length === 0) return;
     logger.info("virtual addresses came before the host's own, and are added again", {
       count: leadingVips.length,
@@ -278,7 +280,7 @@ export class Host implements HostWriter {
    * @param isDriftCheck whether to look also for routes that may have disappeared without an event
    * @returns whether a VIP that is not shared is lost, which only a reconcile restores
    */
-  restoreLosses(isDriftCheck: boolean): boolean {
+  restoreDeletedEntries(isDriftCheck: boolean): boolean {
     const { hostNetwork, failover, repairs } = this.#options;
     if (repairs === undefined || this.#isFirstCheck) return false;
     try {
@@ -291,18 +293,18 @@ export class Host implements HostWriter {
         this.#needsRoutingCheck = !repairs.run(repairSubjects.routing, () =>
           hostNetwork.routingGuard.restore(),
         );
-      if (isDriftCheck) this.#failedRestore = undefined;
+      if (isDriftCheck) this.#restoreError = undefined;
       return addresses.some((ip) => this.#conflicts.isBound(ip) && failover?.vips.has(ip) !== true);
     } catch (error) {
       if (!isLvsError(error)) throw error;
-      this.#failedRestore = error;
+      this.#restoreError = error;
       return false;
     }
   }
 
   /** The kernel's errors for repairs that are made outside the plan. Each of these repairs is retried. */
   get failedRepairs(): readonly LvsError[] {
-    return [this.#failedRestore ?? [], this.#options.failover?.failedRepairs ?? []].flat();
+    return [this.#restoreError ?? [], this.#options.failover?.failedRepairs ?? []].flat();
   }
 
   get conntrack(): ConntrackTable {
@@ -334,8 +336,8 @@ export class Host implements HostWriter {
    * Creates the paths to pods on directors. If the kernel rejects them, `state.hasNodePaths` becomes false, and the
    * next desired state omits them.
    */
-  keepNodePaths(paths: NodePaths | undefined): void {
-    if (!this.#nodePaths.keep(paths, this.#links)) this.#version++;
+  ensureNodePaths(paths: NodePaths | undefined): void {
+    if (!this.#nodePaths.ensureDevices(paths, this.#links)) this.#version++;
   }
 
   /** Moves the source port of BFD packets to these routers into the range that RFC 5881 requires. */
@@ -357,8 +359,8 @@ export class Host implements HostWriter {
    * Notes whether it was a director that turned on `net.ipv4.vs.conntrack`, because our nftables rules depend on that.
    * @param before the values of sysctls before a director first wrote them
    */
-  noteSysctls(before: Readonly<Record<string, string>>): void {
-    this.#rules.noteSysctls(before);
+  noteOriginalSysctls(before: Readonly<Record<string, string>>): void {
+    this.#rules.noteOriginalSysctls(before);
   }
 
   /** The values of sysctls before this process wrote them for the first time. */
@@ -415,7 +417,7 @@ export class Host implements HostWriter {
   #observeAddresses(): void {
     const { hostNetwork, configuration } = this.#options;
     const links = hostNetwork.observeLinks();
-    this.#needsOrderCheck = true;
+    this.#needsAddressOrderCheck = true;
     // IPv4 addresses stay on a device that is down, but the kernel does not reply for them. Hiding them makes the
     // director bind them again, which brings the device up.
     const isRoutedDeviceDown = links.some(({ name, isUp }) => name === routedVipDevice && !isUp);
@@ -424,7 +426,11 @@ export class Host implements HostWriter {
       .filter(({ device }) => !isRoutedDeviceDown || device !== routedVipDevice);
     const { nextHops, defaultRoutes } = hostNetwork.routes.listRoutes();
     this.#nextHops = keepIfEqual(this.#nextHops, nextHops);
-    const history = extendHistory(this.#uplinkHistory, { links, addresses, defaultRoutes }, configuration);
+    const history = extendUplinkHistory(
+      this.#uplinkHistory,
+      { links, addresses, defaultRoutes },
+      configuration,
+    );
     if (!isEqualJson(history, this.#uplinkHistory)) {
       this.#uplinkHistory = history;
       this.#version++;
@@ -433,7 +439,7 @@ export class Host implements HostWriter {
     if (!isEqualJson(links, this.#links)) {
       this.#links = links;
       // A link that the node paths were missing may exist now.
-      this.#nodePaths.isPossible = true;
+      this.#nodePaths.canCreateDevices = true;
       this.#version++;
     }
     // Unchanged addresses keep their identity, so that the plan skips them.

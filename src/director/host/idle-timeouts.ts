@@ -27,23 +27,23 @@ export function desiredTimeouts(
 }
 
 /**
- * Returns the timeouts that `cleanup` must restore: for each configured one, the value that it replaces. Values in
- * `known` were recorded earlier, and stay.
- * @param isInherited whether an older release has run here without recording them. A timeout that already equals the
- * configured one was then set by that release, so the kernel's default counts as the original.
+ * Returns the timeouts that `cleanup` must restore: for each configured one, the value that it replaces. The values in
+ * `recorded` are from an earlier call, and stay.
+ * @param isAfterOldRelease whether an older release has run here without recording them. A timeout that already equals
+ * the configured one was then set by that release, so the kernel's default counts as the original.
  */
-export function noteReplacedTimeouts(
-  known: Partial<IpvsTimeouts> | undefined,
+export function computeReplacedTimeouts(
+  recorded: Partial<IpvsTimeouts> | undefined,
   { tcpSeconds, tcpFinSeconds, udpSeconds }: DirectorConfiguration['timeouts'],
   current: IpvsTimeouts,
-  isInherited: boolean,
+  isAfterOldRelease: boolean,
 ): Partial<IpvsTimeouts> {
   const configured = { tcp: tcpSeconds, tcpFin: tcpFinSeconds, udp: udpSeconds };
   const replaced = (['tcp', 'tcpFin', 'udp'] as const).flatMap((name) => {
-    const before = isInherited && current[name] === configured[name] ? kernelTimeouts : current;
+    const before = isAfterOldRelease && current[name] === configured[name] ? kernelTimeouts : current;
     return configured[name] === undefined ? [] : [[name, before[name]] as const];
   });
-  return { ...Object.fromEntries(replaced), ...known };
+  return { ...Object.fromEntries(replaced), ...recorded };
 }
 
 /** Returns the timeouts for a host without a director. */

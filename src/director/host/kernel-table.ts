@@ -49,22 +49,22 @@ export class KernelTable {
     IPv4: createMapSum(isOwnServiceOf('IPv4')),
     IPv6: createMapSum(isOwnServiceOf('IPv6')),
   };
-  /** The fingerprint that `withFingerprint` has read in the background. */
+  /** The fingerprint that `withPrefetchedFingerprint` has read in the background. */
   #prefetchedFingerprint: string | undefined;
   #table: IpvsTable = new Map();
   #fingerprint: string | undefined;
   #isLoaded = false;
-  #reads = 0;
-  #losses = 0;
+  #fullReadCount = 0;
+  #lossCount = 0;
   /** The keys of owned services that were found missing and may not be back yet. */
-  #missing: readonly string[] = [];
+  #missingServices: readonly string[] = [];
   /**
    * The services whose real servers the running sweep has not compared yet. A sweep is a full comparison with the
    * kernel, in batches.
    */
-  #unswept: string[] = [];
+  #unsweptServices: string[] = [];
   /** Services whose real servers the last `load` has left to `refreshInBatches`. */
-  #unread = new Set<string>();
+  #unreadServices = new Set<string>();
 
   /**
    * @param readFingerprint returns the fingerprint of /proc/net/ip_vs, or undefined if the file cannot be read. In that
@@ -91,10 +91,10 @@ export class KernelTable {
   }
 
   /**
-   * Runs work that needs the fingerprint. That of a large table is first read in the background, and no operation may
-   * be applied meanwhile.
+   * Runs work that needs the fingerprint. For a large table, the fingerprint is first read in the background, and no
+   * operation may be applied meanwhile.
    */
-  async withFingerprint<Result>(work: () => Result): Promise<Result> {
+  async withPrefetchedFingerprint<Result>(work: () => Result): Promise<Result> {
     if (this.isLarge) this.#prefetchedFingerprint = await this.#readInBackground?.();
     try {
       return work();
@@ -109,13 +109,14 @@ export class KernelTable {
 
   /** How many times services that this director owns were found missing from the kernel. */
   get losses(): number {
-    return this.#losses;
+    return this.#lossCount;
   }
 
   /** Whether any owned service that was found missing is still missing. */
   get isRepairing(): boolean {
-    if (this.#missing.length > 0) this.#missing = this.#missing.filter((key) => !this.#table.has(key));
-    return this.#missing.length > 0;
+    if (this.#missingServices.length > 0)
+      this.#missingServices = this.#missingServices.filter((key) => !this.#table.has(key));
+    return this.#missingServices.length > 0;
   }
 
   /**
@@ -132,11 +133,11 @@ export class KernelTable {
 
   /** How often the whole table was read. */
   get reads(): number {
-    return this.#reads;
+    return this.#fullReadCount;
   }
 
   /** Whether the cache is valid. If not, the table must be reread before use. */
-  get isTrusted(): boolean {
+  get isCacheValid(): boolean {
     return this.#isLoaded;
   }
 
@@ -158,19 +159,19 @@ export class KernelTable {
         newValue === undefined && oldValue !== undefined && hasOwnerFlag(oldValue.config),
     );
     if (lost.length > 0) {
-      this.#losses++;
-      this.#missing = [...this.#missing, ...lost.map(({ key }) => key)];
+      this.#lossCount++;
+      this.#missingServices = [...this.#missingServices, ...lost.map(({ key }) => key)];
     }
     this.#isLoaded = true;
-    this.#unswept = [];
-    this.#reads++;
+    this.#unsweptServices = [];
+    this.#fullReadCount++;
   }
 
   /** With thousands of services, reading all real servers would stop the process for a second or more. */
   #dump(): IpvsTable {
     if (this.#table.size <= maxLoadedAtOnce) return this.#client.observeTable({ stats: false });
     const services = this.#client.observeServices();
-    this.#unread = new Set(services.keys());
+    this.#unreadServices = new Set(services.keys());
     return new Map(
       [...services].map(([name, { key, config }]) => {
         const realServers = this.#table.get(name)?.realServers ?? emptyMap;
@@ -181,7 +182,7 @@ export class KernelTable {
 
   /**
    * Starts a full comparison with the kernel, including flags, thresholds and tunnels, which the fingerprint omits. A
-   * small table is read at once. For a large table, only the services are read now, and `sweepPart` compares their real
+   * small table is read at once. For a large table, only the services are read now, and `sweepNextServices` compares their real
    * servers in batches, because a dump of thousands blocks edits for hundreds of milliseconds.
    * @returns whether anything may differ from the cache
    */
@@ -192,7 +193,7 @@ export class KernelTable {
     }
     const isLoaded = this.loadIfDrifted();
     if (isLoaded) return true;
-    let hasChanged = this.sweepPart(this.#unswept.length);
+    let hasChanged = this.sweepNextServices(this.#unsweptServices.length);
     const services = this.#client.observeServices();
     if (services.size !== this.#table.size) {
       this.load();
@@ -208,21 +209,21 @@ export class KernelTable {
       this.#replace(key, { ...cached, config });
       hasChanged = true;
     }
-    this.#unswept = [...services.keys()];
+    this.#unsweptServices = [...services.keys()];
     return hasChanged;
   }
 
   /** How many services the sweep has not compared yet. */
-  get unswept(): number {
-    return this.#unswept.length;
+  get unsweptServiceCount(): number {
+    return this.#unsweptServices.length;
   }
 
   /** Compares the real servers of the next services. @returns whether any differed from the cache */
-  sweepPart(serviceCount: number): boolean {
+  sweepNextServices(serviceCount: number): boolean {
     let hasChanged = false;
     let compared = 0;
     try {
-      for (const key of this.#unswept.slice(0, serviceCount)) {
+      for (const key of this.#unsweptServices.slice(0, serviceCount)) {
         const cached = this.#table.get(key);
         // The entry is missing if the director has deleted the service since the sweep began.
         if (cached !== undefined) {
@@ -236,9 +237,9 @@ export class KernelTable {
       }
     } finally {
       // Services that could not be read stay in the list.
-      this.#unswept.splice(0, compared);
+      this.#unsweptServices.splice(0, compared);
     }
-    if (serviceCount > 0 && this.#unswept.length === 0) this.#reads++;
+    if (serviceCount > 0 && this.#unsweptServices.length === 0) this.#fullReadCount++;
     return hasChanged;
   }
 
@@ -256,9 +257,9 @@ export class KernelTable {
    */
   async refreshInBatches(serviceKeys: Iterable<string>): Promise<void> {
     let read = 0;
-    for (const key of new Set([...this.#unread, ...serviceKeys])) {
+    for (const key of new Set([...this.#unreadServices, ...serviceKeys])) {
       read += this.#refresh(key);
-      this.#unread.delete(key);
+      this.#unreadServices.delete(key);
       if (read < maxCountedAtOnce) continue;
       read = 0;
       await new Promise((resolve) => setImmediate(resolve));
@@ -288,7 +289,7 @@ export class KernelTable {
     const isPredictable = !operations.some((operation) => this.#isPersistent(operation));
     // The fingerprint that is read after these operations would hide changes made by other programs since the last
     // drift check, so it is also checked before them.
-    if (!isPredictable && this.#fingerprint !== (await this.withFingerprint(this.#readFingerprint)))
+    if (!isPredictable && this.#fingerprint !== (await this.withPrefetchedFingerprint(this.#readFingerprint)))
       this.#isLoaded = false;
     const outcomes = await this.#client.applyYielding(operations);
     const editor = new TableEditor(this.#table);
@@ -300,7 +301,7 @@ export class KernelTable {
     });
     this.#table = editor.finish();
     if (!isCertain) this.#isLoaded = false;
-    else if (!isPredictable) this.#fingerprint = await this.withFingerprint(this.#readFingerprint);
+    else if (!isPredictable) this.#fingerprint = await this.withPrefetchedFingerprint(this.#readFingerprint);
     else if (this.#fingerprint !== undefined)
       this.#fingerprint = predictTableFingerprint(this.#fingerprint, editor.changes());
     return outcomes;
@@ -334,10 +335,10 @@ function isSameReading(a?: ObservedVirtualService, b?: ObservedVirtualService): 
   );
 }
 
-/** Tables up to this many services are read at once, which takes a few milliseconds. */
+/** `beginSweep` reads a table of up to this many services at once, which takes a few milliseconds. */
 const maxSweptAtOnce = 64;
 
-/** After a change by another program, tables up to this many services are read at once. */
+/** `load`, which runs after a change by another program, reads a table of up to this many services at once. */
 const maxLoadedAtOnce = 1000;
 
 /** Counting yields to the event loop after this many real servers, which take a few milliseconds. */

@@ -24,8 +24,8 @@ type MaintainedHost = Pick<Host, 'state' | 'traffic' | 'failover'>;
 /** Counts the connections that are left on a director in maintenance, that is, while a user drains it. */
 export class MaintenanceMonitor {
   readonly #host: MaintainedHost;
-  readonly #routed = new RoutedTraffic();
-  #last: { readonly atMs: number; readonly progress: MaintenanceProgress } | undefined;
+  readonly #routedTraffic = new RoutedTraffic();
+  #last: { readonly atMs: number; readonly maintenanceProgress: MaintenanceProgress } | undefined;
 
   constructor(host: MaintainedHost) {
     this.#host = host;
@@ -33,7 +33,7 @@ export class MaintenanceMonitor {
 
   /** The monotonic time of the next count, or undefined if none is needed. */
   get recheckAtMs(): number | undefined {
-    return this.#last === undefined || isDrained(this.#last.progress)
+    return this.#last === undefined || isDrained(this.#last.maintenanceProgress)
       ? undefined
       : this.#last.atMs + recheckMs;
   }
@@ -58,21 +58,24 @@ export class MaintenanceMonitor {
     const last = this.#last;
     if (maintenance === undefined) {
       this.#last = undefined;
-      this.#routed.forget();
+      this.#routedTraffic.forget();
       this.#host.traffic.forgetRelayedConnections();
       return undefined;
     }
     const { sinceMs, reason } = maintenance;
     const isFresh = last !== undefined && nowMs - last.atMs < recheckMs - timerSlackMs;
-    if (isFresh && last.progress.sinceMs === sinceMs && last.progress.reason === reason) return last.progress;
-    // Connections of the director's own probes and of its node's address never end, so they are not counted.
+    if (isFresh && last.maintenanceProgress.sinceMs === sinceMs && last.maintenanceProgress.reason === reason)
+      return last.maintenanceProgress;
+    // Two kinds of service are not counted, because their connections never end: those that forward the director's own
+    // probes, and those on the address of its own node (`isOnNode`).
     const keys = ledger.services.filter((key) => {
       const { isForProbes, isOnNode } = desired?.services.get(key) ?? {};
       return !isForProbes && !isOnNode && !this.#isHeldElsewhere(key, desired);
     });
-    // This is checked before counting, so that the count includes every connection accepted until the weights reached
-    // 0. The ledger lists all services by the end of the first round. After VIPs have moved away, their newest
-    // connections must also have been sent to the new master.
+    // `isQuiesced` means that all weights are 0. It is tested before counting, so that the count includes every
+    // connection that was accepted until then. It is false in the first round, because the ledger lists all services
+    // only at the end of that round. After VIPs have moved away, it also requires that their newest connections have
+    // been sent to the new master.
     const isQuiesced =
       last !== undefined &&
       areQuiesced(this.#host.state.table, keys) &&
@@ -87,7 +90,7 @@ export class MaintenanceMonitor {
       this.#hasOnlyVips(key, desired, (vip) => routedVips.has(vip)),
     );
     // Quiet services have had no packet for a while, so routers no longer send their traffic here.
-    const { quiet: quietServices, isStillRoutedHere } = this.#routed.check(
+    const { quiet: quietServices, isStillRoutedHere } = this.#routedTraffic.check(
       routedServices,
       routedServices.length === 0 ? new Map() : this.#host.traffic.observeServiceStats(),
       nowMs,
@@ -98,14 +101,14 @@ export class MaintenanceMonitor {
     const relayedCount =
       desired === undefined ? 0 : this.#host.traffic.countRelayedConnections(desired.packetRules);
     const idleConnections = routedServices.length === 0 ? undefined : this.#countRelayed(quietServices);
-    if (idleConnections !== undefined) this.#routed.restartConvergenceTimer(nowMs);
+    if (idleConnections !== undefined) this.#routedTraffic.restartConvergenceTimer(nowMs);
     const newProgress = {
       ...maintenance,
       isQuiesced,
       isStillRoutedHere:
         idleConnections === undefined
           ? isStillRoutedHere
-          : this.#routed.hasNewClients(
+          : this.#routedTraffic.hasNewClients(
               this.#host.failover?.routedRelay.countOwnConnections('new') ?? 0,
               nowMs,
             ),
@@ -114,9 +117,9 @@ export class MaintenanceMonitor {
         inactive: inactive + (idleConnections?.inactive ?? 0),
       },
     };
-    const progress = keepIfEqual(last?.progress, newProgress);
-    this.#last = { atMs: nowMs, progress };
-    return progress;
+    const maintenanceProgress = keepIfEqual(last?.maintenanceProgress, newProgress);
+    this.#last = { atMs: nowMs, maintenanceProgress };
+    return maintenanceProgress;
   }
 
   /**
@@ -161,10 +164,10 @@ function canSurviveElsewhere(key: string, desired: DesiredState | undefined): bo
 }
 
 /**
- * Returns the kernel table without the zero weights that maintenance has set. A server's first check state is
- * derived from its weight, and maintenance must not count as a failure.
+ * Returns the kernel table without the zero weights that maintenance has set. The first state of a server's health
+ * check is derived from its weight, and maintenance must not count as a failed check.
  */
-export function tableForHealth(
+export function withoutMaintenanceWeights(
   table: IpvsTable,
   desired: DesiredState,
   { drains }: Pick<Ledger, 'drains'>,

@@ -9,7 +9,7 @@ export class NodePathReconciler {
   /** The paths that were last created, and the host's links at that time. */
   #created: { readonly paths: NodePaths; readonly links: readonly ObservedLink[] } | undefined;
   /** False after the kernel has rejected the devices. */
-  isPossible = true;
+  canCreateDevices = true;
 
   constructor(hostNetwork: HostOptions['hostNetwork'], logger: Logger) {
     this.#hostNetwork = hostNetwork;
@@ -24,13 +24,14 @@ export class NodePathReconciler {
   refresh(): boolean {
     const paths = this.#created?.paths;
     if (paths === undefined) return false;
-    if (!this.isPossible) return (this.isPossible = !isLvsError(attempt(() => this.#create(paths))));
+    if (!this.canCreateDevices)
+      return (this.canCreateDevices = !isLvsError(attempt(() => this.#create(paths))));
     this.#hostNetwork.announceNodePath(paths);
     return false;
   }
 
   /** Creates the missing devices. @returns false if the kernel rejects them in this call */
-  keep(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
+  ensureDevices(paths: NodePaths | undefined, links: readonly ObservedLink[]): boolean {
     // `routingGuard` repeats this call when another program deletes the routes of the paths.
     this.#hostNetwork.routingGuard.registerSetUp('nodePaths', paths && (() => this.#create(paths)));
     if (paths === undefined || (paths === this.#created?.paths && links === this.#created.links)) return true;
@@ -47,7 +48,7 @@ export class NodePathReconciler {
           error,
         },
       );
-      this.isPossible = false;
+      this.canCreateDevices = false;
       return false;
     }
   }

@@ -8,7 +8,7 @@ import type { Peers } from '#peers';
 import { openConnectionFiles } from './connection-files.ts';
 import { Host } from './host.ts';
 import { ProcTableReader } from './proc-table-reader.ts';
-import { Repairs } from './repairs.ts';
+import { BackoffRepairGate } from './repairs.ts';
 
 export interface OpenHostOptions {
   readonly stateDirectory: string;
@@ -48,7 +48,7 @@ export function openHost(options: OpenHostOptions): Host {
       ...(netlinkDebug === undefined ? {} : { debug: { sink: netlinkDebug } }),
     });
     const { failover: failoverSettings } = configuration;
-    const repairs = new Repairs(options.clock, logger);
+    const repairs = new BackoffRepairGate(options.clock, logger);
     const failover =
       failoverSettings === undefined
         ? undefined
@@ -72,8 +72,8 @@ export function openHost(options: OpenHostOptions): Host {
       isInCluster: options.isInCluster,
       readTableFingerprint: () => procTable.readFingerprint(),
       readLargeFingerprint: () => procTable.readFingerprintInBackground(),
-      readConnections: (mayBeOld) => {
-        const text = mayBeOld ? procTable.last : procTable.read();
+      readConnections: (canUseLastRead) => {
+        const text = canUseLastRead ? procTable.lastText : procTable.read();
         return text === undefined ? undefined : readProcConnections(text);
       },
       connectionFiles: openConnectionFiles(),

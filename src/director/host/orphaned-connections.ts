@@ -44,7 +44,7 @@ export class OrphanedConnections {
     this.#failover = failover;
     this.#logger = logger;
     failover.peerSync.onInheritedConnection = (connection) => {
-      if (this.#waiting.length < maxWaiting && this.#findMissing(connection).length > 0)
+      if (this.#waiting.length < maxWaiting && this.#listMissingServers(connection).length > 0)
         this.#waiting.push(connection);
     };
   }
@@ -60,7 +60,7 @@ export class OrphanedConnections {
     if (connections.length === 0) return;
     const additions = new Map(
       connections
-        .flatMap((connection) => this.#findMissing(connection))
+        .flatMap((connection) => this.#listMissingServers(connection))
         .map((addition) => [
           formatEntry(formatVirtualServiceKey(addition.service), formatRealServerKey(addition.realServer)),
           addition,
@@ -82,21 +82,25 @@ export class OrphanedConnections {
   }
 
   /**
-   * Lists the servers to add for a connection. Every service that it may belong to is tried, because it keeps its
-   * firewall mark through a change of `portGrouping`, and the kernel does not list that mark.
+   * Lists the servers to add for a connection, in every service that the connection may belong to. There can be
+   * several: a connection keeps its firewall mark through a change of `portGrouping`, and the kernel does not list that
+   * mark.
    */
-  #findMissing(connection: OpenConnection): readonly ServerAddition[] {
+  #listMissingServers(connection: OpenConnection): readonly ServerAddition[] {
     const { protocol, vip, port } = connection;
-    const marked = (groupByVip(this.#marks).get(vip) ?? [])
+    const markServiceKeys = (groupByVip(this.#marks).get(vip) ?? [])
       .filter(({ claims }) => claims.some((claim) => doPortsOverlap(claim, connection)))
       .map(({ mark }): VirtualServiceKey => ({ kind: 'mark', family: ipFamily(vip), mark }));
-    return [...marked, { kind: 'address', protocol, vip, port } as const].flatMap(
-      (key) => this.#findMissingIn(key, connection) ?? [],
+    return [...markServiceKeys, { kind: 'address', protocol, vip, port } as const].flatMap(
+      (key) => this.#findMissingServerIn(key, connection) ?? [],
     );
   }
 
-  /** The kernel does not list the forwarding method of a connection, so it gets that of another server. */
-  #findMissingIn(
+  /**
+   * The kernel does not list the forwarding method of a connection, so the missing server gets the method of another
+   * server of the service.
+   */
+  #findMissingServerIn(
     serviceKey: VirtualServiceKey,
     { port, rip, serverPort }: OpenConnection,
   ): ServerAddition | undefined {

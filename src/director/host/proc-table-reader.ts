@@ -11,7 +11,7 @@ export class ProcTableReader {
   #buffer = Buffer.allocUnsafeSlow(64 * 1024);
   /** The second buffer, which holds the text that the last fingerprint was computed from. */
   #fingerprintedBuffer = Buffer.allocUnsafeSlow(64 * 1024);
-  #last: Buffer = this.#fingerprintedBuffer.subarray(0, 0);
+  #lastText: Buffer = this.#fingerprintedBuffer.subarray(0, 0);
   #fingerprint: string | undefined;
   readonly #path: string;
 
@@ -20,8 +20,8 @@ export class ProcTableReader {
   }
 
   /** The text of the last fingerprint, as a view that a later reading overwrites. */
-  get last(): Buffer | undefined {
-    return this.#fingerprint === undefined ? undefined : this.#last;
+  get lastText(): Buffer | undefined {
+    return this.#fingerprint === undefined ? undefined : this.#lastText;
   }
 
   /** Reads the file and returns its fingerprint: a checksum of the IPVS table that ignores the connection counts. */
@@ -51,8 +51,8 @@ export class ProcTableReader {
   /** Recomputes the fingerprint only if the text has changed. Without traffic, the text stays the same. */
   #fingerprintOf(text: Buffer | undefined): string | undefined {
     if (text === undefined) return undefined;
-    if (this.#fingerprint !== undefined && this.#last.equals(text)) return this.#fingerprint;
-    this.#last = text;
+    if (this.#fingerprint !== undefined && this.#lastText.equals(text)) return this.#fingerprint;
+    this.#lastText = text;
     [this.#buffer, this.#fingerprintedBuffer] = [this.#fingerprintedBuffer, this.#buffer];
     this.#fingerprint = ipvsTableFingerprint(text);
     return this.#fingerprint;

@@ -13,18 +13,18 @@ export interface MovedPort {
 
 /**
  * Counts the open connections that this host has accepted on VIPs that have since moved to another director, which
- * relays their packets here. IPVS counts them together with those of the new master, and /proc/net/ip_vs_conn_sync,
- * which tells them apart, takes quadratic time on Linux 6.1. So they are counted in the conntrack table, which has only
- * this host's.
+ * relays their packets here. IPVS counts them together with those of the new master. /proc/net/ip_vs_conn_sync tells
+ * them apart, but takes quadratic time on Linux 6.1. So they are counted in the conntrack table, which has only this
+ * host's connections.
  */
 export class RelayedConnections {
-  readonly #read: ConntrackTable['listOpenNatConnections'];
+  readonly #readServedConnections: ConntrackTable['listOpenNatConnections'];
   readonly #nowMs: () => number;
   #scanState: ScanState | undefined;
 
   /** @param nowMs monotonic */
   constructor(read: ConntrackTable['listOpenNatConnections'], nowMs: () => number) {
-    this.#read = read;
+    this.#readServedConnections = read;
     this.#nowMs = nowMs;
   }
 
@@ -60,7 +60,7 @@ export class RelayedConnections {
       byVip.get(vip)?.some(({ port, endPort }) => port <= destinationPort && destinationPort <= endPort) ===
       true;
     let count = 0;
-    for await (const batch of this.#read()) {
+    for await (const batch of this.#readServedConnections()) {
       if (this.#scanState !== scanState) return undefined;
       for (const { destination, destinationPort } of batch)
         if (isMoved(destination, destinationPort)) count++;

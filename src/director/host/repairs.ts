@@ -2,7 +2,7 @@ import type { Clock, Logger } from '#base';
 import type { RepairGate } from '#failover';
 import { isBackedOff, noRepairs, recordRepairs, type RepairLog } from '#plan';
 
-/** A network manager removes things one by one. The repairs within this time count as one. */
+/** A network manager removes addresses and routes one by one, so the repairs within this time count as one. */
 const burstMs = 1000;
 const entriesLogged = 8;
 
@@ -15,10 +15,10 @@ export function logRestored(logger: Logger, entries: readonly string[]): void {
 }
 
 /**
- * Runs and logs the repairs that are made outside the plan, such as those of routes. If another program keeps undoing
- * one, it is delayed by the same backoff as the plan's repairs.
+ * Runs and logs the repairs that the reconcile's list of kernel changes does not cover, such as restoring routes. If
+ * another program keeps undoing a repair, it is delayed by the same backoff as the repairs in that list.
  */
-export class Repairs implements RepairGate {
+export class BackoffRepairGate implements RepairGate {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #logger: Logger;
   readonly #burstEndsMs = new Map<string, number>();

@@ -51,8 +51,7 @@ export class ResetFilter {
     if (isRepairing || nowMs === this.#lostMs) this.#dropsUntilMs = nowMs + dropAfterLossMs;
     let isMissing = false;
     this.#hostNetwork.issueVerdicts({
-      // Whether the host's replies in this address family are genuine, and may pass. With failover, that is decided for
-      // each packet.
+      // Whether the host's replies in this address family may pass. With failover, that is decided for each packet.
       canPassReplies: (family) => {
         const isServing = this.#table.isServing(family);
         isMissing ||= !isServing;

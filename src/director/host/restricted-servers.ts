@@ -4,10 +4,10 @@ import type { Change } from '#plan';
 import type { HostState } from './host-state.ts';
 
 /**
- * Finds the changes that give a service its first servers with a weight while its source ranges are not in force yet. If writing
- * the iptables rules failed after them, the service would serve every client.
+ * Finds the changes that give a service its first servers with a weight, while its source ranges are not in force yet.
+ * If these changes were made and writing the iptables rules then failed, the service would serve every client.
  */
-export function findRestrictedServers(
+export function findChangesAwaitingRanges(
   changes: readonly Change[],
   observed: Pick<HostState, 'table' | 'packetRules'>,
 ): ReadonlySet<Change> {
@@ -21,7 +21,7 @@ export function findRestrictedServers(
       const isRaised = operation.type === 'editRealServer' && operation.config.weight > 0;
       if (operation.type !== 'addRealServer' && !isRaised) return false;
       const { service } = operation;
-      // Without the rules, no packet has the mark of a service.
+      // A service with a firewall mark is safe, because no packet gets its mark until the rules are written.
       if (service.kind === 'mark' || !hasSourceRanges(rules, service)) return false;
       // The servers of a deleted service with the same address may still drain at weight 0.
       const servers = observed.table.get(formatVirtualServiceKey(service))?.realServers.values() ?? [];

@@ -22,7 +22,7 @@ export class RoutedTraffic {
    * The last count that `hasNewClients` got, when its first call was (`firstMs`), and when the count last grew
    * (`grownMs`).
    */
-  #handshakes: { readonly count: number; readonly firstMs: number; readonly grownMs: number } | undefined;
+  #handshakeCount: { readonly count: number; readonly firstMs: number; readonly grownMs: number } | undefined;
 
   /**
    * Compares the packet counts with those of the last call. Must be called once a second.
@@ -63,14 +63,14 @@ export class RoutedTraffic {
    * relaying. A drained director completes none.
    */
   hasNewClients(count: number, nowMs: number): boolean {
-    const last = this.#handshakes ?? { count, firstMs: nowMs, grownMs: nowMs };
+    const last = this.#handshakeCount ?? { count, firstMs: nowMs, grownMs: nowMs };
     const grownMs = count > last.count || count === Number.POSITIVE_INFINITY ? nowMs : last.grownMs;
-    this.#handshakes = { ...last, count, grownMs };
+    this.#handshakeCount = { ...last, count, grownMs };
     return count > 0 && grownMs - last.firstMs >= quietMs;
   }
 
   forget(): void {
-    this.#handshakes = undefined;
+    this.#handshakeCount = undefined;
     this.#counts.clear();
   }
 }

@@ -8,7 +8,7 @@ export interface SchedulerProbe {
 /**
  * Tracks which schedulers this kernel has. Each is probed before its first use, so that a missing module only causes
  * the objects that name it to be rejected, and does not fail the reconcile. Missing schedulers that are in use are
- * probed again at the next full check, because the module may have been installed.
+ * probed again at each full check (the periodic reading of the whole host), because the module may have been installed.
  */
 export class SchedulerCatalogue {
   readonly #probe: SchedulerProbe;

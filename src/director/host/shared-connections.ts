@@ -5,13 +5,13 @@ import type { Host } from './host.ts';
 import type { FailoverState } from '#failover';
 
 /** The state of failover, with the count of connections to the VIPs that directors share by VRRP. */
-export interface SharingState extends FailoverState {
+export interface VipSharingState extends FailoverState {
   /** The number of known active connections to shared VIPs, or undefined if no other director shares them. */
   readonly knownConnections: number | undefined;
 }
 
 /** How often the connections are counted. */
-const countMs = 30_000;
+const countIntervalMs = 30_000;
 /** Relative changes up to this size are ignored, because each new count is written to the Director object. */
 const minChangeShare = 0.1;
 
@@ -26,14 +26,14 @@ export class SharedConnections {
   }
 
   /**
-   * Returns the count, which is renewed every `countMs`, or undefined without shared VIPs.
+   * Returns the count, which is renewed every `countIntervalMs`, or undefined without shared VIPs.
    * @param vips the VIPs that move between directors by VRRP
    */
   countShared(vips: ReadonlySet<IpAddress>, desired: DesiredState, nowMs: number): number | undefined {
     if (vips.size === 0) {
       this.#count = undefined;
       this.#countedMs = Number.NEGATIVE_INFINITY;
-    } else if (nowMs - this.#countedMs >= countMs) {
+    } else if (nowMs - this.#countedMs >= countIntervalMs) {
       this.#countedMs = nowMs;
       // A service for networks has no VIP, and a placeholder address (0.0.0.0 or ::) stands in for one.
       const names = this.#listServices(desired, (vip) => vips.has(vip) || isPlaceholderVip(vip));

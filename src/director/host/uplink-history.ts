@@ -17,7 +17,7 @@ export interface UplinkHistory {
   readonly defaultRoutes: readonly DefaultRoute[];
 }
 
-export const noHistory: UplinkHistory = {
+export const emptyUplinkHistory: UplinkHistory = {
   uplinks: [],
   uplinksThatWorked: [],
   defaultDevices: { IPv4: [], IPv6: [] },
@@ -31,7 +31,7 @@ interface Network {
 }
 
 /** Adds an observation. Interfaces that no longer exist are forgotten. */
-export function extendHistory(
+export function extendUplinkHistory(
   before: UplinkHistory,
   { links, addresses, defaultRoutes }: Network,
   configuration: DirectorConfiguration,
@@ -56,7 +56,7 @@ export function extendHistory(
   const devicesOf = (family: IpFamily): readonly string[] => {
     const last = before.defaultDevices[family].filter((name) => names.has(name));
     if (last.length > 0 && !last.some(hasCarrier)) return last;
-    // Without a default route of its own, a family most likely has the router of the other.
+    // If a family has no default route, it most likely has the same router as the other family.
     const route =
       defaultRoutes.find((candidate) => candidate.family === family) ??
       (last.length > 0 ? undefined : defaultRoutes[0]);

@@ -8,15 +8,18 @@ import type { Uplink } from '#plan';
  * without ports, do not count.
  */
 export class UplinkMonitor {
-  readonly #names = new Set<string>();
+  readonly #everWorkingUplinks = new Set<string>();
 
   /** Whether every uplink that has ever worked is down now. */
   areAllDown(links: readonly ObservedLink[], uplinks: readonly Uplink[]): boolean {
     for (const { name } of uplinks) {
       const link = links.find((candidate) => candidate.name === name);
-      if (link !== undefined && isLinkUp(link)) this.#names.add(name);
+      if (link !== undefined && isLinkUp(link)) this.#everWorkingUplinks.add(name);
     }
-    return this.#names.size > 0 && !links.some((link) => this.#names.has(link.name) && isLinkUp(link));
+    return (
+      this.#everWorkingUplinks.size > 0 &&
+      !links.some((link) => this.#everWorkingUplinks.has(link.name) && isLinkUp(link))
+    );
   }
 }
 

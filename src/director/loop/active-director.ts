@@ -34,14 +34,14 @@ import type { StopHooks } from '../scripts/stop-hooks.ts';
 import { StatusReporter, type StatusReporterOptions } from '../status/status-reporter.ts';
 import { StatusFile } from '../status/status-file.ts';
 import { ConnectionSearch } from '../stats/connection-search.ts';
-import { startStats } from '../stats/start-stats.ts';
+import { streamStats } from '../stats/start-stats.ts';
 import { TrafficReader } from '../endpoint/traffic-reader.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
 import type { WeightLoopOptions } from '../weights/weight-loop.ts';
 import { FailoverFollower } from './failover-follower.ts';
-import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 import { createFailureFollower } from './failed-actions.ts';
-import { HostListeners } from './host-listeners.ts';
+import { PortClashMonitor } from './host-listeners.ts';
 import { UntranslatedFlows } from './untranslated-flows.ts';
 
 /** Options of every director, with manifests and in a cluster. */
@@ -144,7 +144,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const weights: DirectorWeights | undefined = openWeights({ ...options, host, health }, peers, {
       onWeights: () => agent.wake('weights'),
       // The reason for the weights of a VirtualService has changed, which only the status shows.
-      onBasisChange: () => statusReporter.refresh(),
+      onReasonChange: () => statusReporter.refresh(),
     });
     const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake('BGP'));
     const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
@@ -167,7 +167,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
     const current = () => ({ table: host.state.table, desired: agent.desired });
     const traffic = new TrafficReader({ host: host.traffic, clock, current });
     let stopPolling: (() => void) | undefined;
-    const reports = new ReportPoller({ clock, logger });
+    const loadReportPoller = new ReportPoller({ clock, logger });
     return {
       kernel,
       peers,
@@ -194,9 +194,9 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       }),
       readHealth: () => health.readStats(),
       readTraffic: () => traffic.read(),
-      readCounters: () => readCounters({ agent, host, health, traffic, reports }),
+      readCounters: () => readCounters({ agent, host, health, traffic, loadReportPoller }),
       start: async () => {
-        stopPolling = watchHost(options, { host, health, agent });
+        stopPolling = startHostPolling(options, { host, health, agent });
         await agent.start();
         scripts?.start();
         evidenceWatch.evidence.start();
@@ -209,7 +209,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       listSchedulers: () => schedulerNames.filter((name) => host.isSchedulerAvailable(name)),
       explainWeights: (key) => weights?.explain(key),
       writeConnections: openConnectionSearch(statusReporter, clock),
-      writeStats: (name, query) => startStats({ name, clock, statusReporter, host, health, weights }, query),
+      writeStats: (name, query) => streamStats({ name, clock, statusReporter, host, health, weights }, query),
       stop: async () => {
         stopPolling?.();
         await evidenceWatch.evidence.stop();
@@ -219,7 +219,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
         transitionLog.flush();
         host.traffic.forgetRelayedConnections();
         weights?.close();
-        reports.close();
+        loadReportPoller.close();
         await health.close();
         await lastGood.flush();
         host.close();
@@ -236,16 +236,16 @@ async function readCounters(parts: {
   readonly host: Host;
   readonly health: DirectorHealth;
   readonly traffic: TrafficReader;
-  readonly reports: ReportPoller;
+  readonly loadReportPoller: ReportPoller;
 }): ReturnType<DirectorReadings['readCounters']> {
-  const { agent, host, health, traffic, reports } = parts;
-  reports.poll(listReportTargets(agent.desired));
+  const { agent, host, health, traffic, loadReportPoller } = parts;
+  loadReportPoller.poll(listReportTargets(agent.desired));
   const healthStats = health.readStats();
   return {
     traffic: await traffic.read(),
-    reports: reports.reports,
+    reports: loadReportPoller.reports,
     syncGroup: host.failover?.syncGroup,
-    recordOf: (entry) => healthStats.recordOf(entry),
+    probeRecordOf: (entry) => healthStats.recordOf(entry),
   };
 }
 
@@ -253,7 +253,7 @@ async function readCounters(parts: {
  * Polls for what cannot wait for the drift check: queued resets, lost VIPs and a takeover.
  * @returns a function that stops the polling
  */
-function watchHost(
+function startHostPolling(
   { timers, clock }: DirectorOptions,
   {
     host,
@@ -267,7 +267,7 @@ function watchHost(
     // An error is ignored here, because the reconcile makes the same check less often, and reports it.
     attempt(() => host.failover?.watchForTakeover());
     // Restores the shared VIPs, routes and routing rules that were deleted. Any other lost VIP needs a reconcile.
-    const hasLostVip = host.restoreLosses(false);
+    const hasLostVip = host.restoreDeletedEntries(false);
     if (host.resets.filterQueued(clock.monotonicMs(), health.canDropReset) || hasLostVip)
       agent.wake('kernel event');
   };
@@ -317,7 +317,7 @@ function openPeers(options: ActiveDirectorOptions): Peers {
 function openWeights(
   options: ActiveDirectorOptions & Pick<WeightLoopOptions, 'host' | 'health'>,
   peers: Peers,
-  listeners: { readonly onWeights: () => void; readonly onBasisChange: () => void },
+  listeners: { readonly onWeights: () => void; readonly onReasonChange: () => void },
 ): DirectorWeights | undefined {
   // Only a standalone director computes weights. In a cluster, the controller does.
   if (options.isStandalone !== true) return undefined;
@@ -339,7 +339,7 @@ function openStatus(
     clock,
     write: (status) => statusFile.write(status),
     // Touches the file, so that an unchanged status does not look stale.
-    confirm: () => statusFile.confirm(),
+    confirmStatusIsCurrent: () => statusFile.confirm(),
     reconcileSeconds: configuration.driftCheckSeconds,
     explainWeights: (key) => weights()?.explain(key),
     listLoadFaults: () => weights()?.faults,
@@ -358,7 +358,7 @@ function openConnectionSearch(
   const search = new ConnectionSearch(clock);
   return (name, query) => {
     const fullStatus = statusReporter.describeFullStatus();
-    return fullStatus && search.write({ ...fullStatus, name }, query);
+    return fullStatus && search.streamResult({ ...fullStatus, name }, query);
   };
 }
 
@@ -375,7 +375,7 @@ function openEvidenceWatch(
   },
 ): { readonly evidence: EvidenceWatch; readonly follower: Follower } {
   const { host, statusReporter, transitionLog } = parts;
-  let lastReconciled: Reconciled | undefined;
+  let lastReconciled: AppliedReconcile | undefined;
   const evidence = new EvidenceWatch({
     traffic: host.traffic,
     files: openConnectionFiles(),
@@ -386,10 +386,10 @@ function openEvidenceWatch(
     timers,
     logger,
     transitionLog,
-    current: () => lastReconciled,
+    readCurrentState: () => lastReconciled,
     onEvidence: (newEvidence) => statusReporter.recordEvidence(newEvidence),
   });
-  const follow = (reconciled: Reconciled): FollowerReport => {
+  const follow = (reconciled: AppliedReconcile): FollowerReport => {
     lastReconciled = reconciled;
     return {};
   };
@@ -404,6 +404,6 @@ function createHostFollowers(host: Host, { clock, stateDirectory }: ActiveDirect
   return [
     new UntranslatedFlows(host.conntrack, clock),
     createFailureFollower(host, stateDirectory),
-    new HostListeners(),
+    new PortClashMonitor(),
   ];
 }

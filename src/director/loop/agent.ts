@@ -2,18 +2,18 @@ import { formatErrorForUser } from '#base';
 import type { DesiredState } from '#plan';
 import { ReconcileTimer, warnUnusable } from '#runtime';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
-import type { DesiredView } from '../source/desired-source.ts';
+import type { SourceSnapshot } from '../source/desired-source.ts';
 import { LedgerCache } from '../state/ledger-cache.ts';
 import type { LedgerStore } from '../state/ledger.ts';
 import { logMaintenance, type Maintenance } from '../state/maintenance.ts';
 import {
   ReconcilePlanner,
-  type HostCheck,
+  type HostReadMode,
   type PlannedReconcile,
   type ReconcilePlannerOptions,
 } from './reconcile-planner.ts';
 import { timerSlackMs } from '../host/maintenance-monitor.ts';
-import { noteReplacedTimeouts } from '../host/idle-timeouts.ts';
+import { computeReplacedTimeouts } from '../host/idle-timeouts.ts';
 import { notifyFollowers, type Follower } from './follower.ts';
 import { KernelWriter } from './kernel-writer.ts';
 import { ResultPublisher, type ResultPublisherOptions } from './result-publisher.ts';
@@ -56,7 +56,7 @@ export class DirectorAgent {
   readonly #causes = new Set<RoundCause>();
   #lastFullCheckMs = Number.NEGATIVE_INFINITY;
   #lastDriftCheckMs = Number.NEGATIVE_INFINITY;
-  #lastResources: DesiredView['resources'] | undefined;
+  #lastResources: SourceSnapshot['resources'] | undefined;
   #lastReconcileMs: number | undefined;
   #reconcileFailure: string | undefined;
   #hasReconciledFully = false;
@@ -73,8 +73,8 @@ export class DirectorAgent {
     this.#log = new RoundLog(logger);
     this.#writer = new KernelWriter(options);
     this.#publisher = new ResultPublisher(options);
-    const { damage } = this.#ledger;
-    if (damage !== undefined) warnUnusable(logger, damage);
+    const { readProblem } = this.#ledger;
+    if (readProblem !== undefined) warnUnusable(logger, readProblem);
   }
 
   /**
@@ -142,7 +142,7 @@ export class DirectorAgent {
       outcome = 'done';
     } finally {
       this.#lastReconcileMs = clock.monotonicMs();
-      this.#options.statusReporter.confirm();
+      this.#options.statusReporter.confirmStatusIsCurrent();
       metrics?.count('lvs_director_passes_total', { outcome });
       metrics?.observe('lvs_director_pass_duration_seconds', {}, (this.#lastReconcileMs - beganMs) / 1000);
     }
@@ -169,7 +169,7 @@ export class DirectorAgent {
     return Math.min(checkInMs, dueAtMs - clock.monotonicMs(), this.#planner.dueInMs ?? checkInMs);
   }
 
-  #nextCheck(isForced: boolean): HostCheck {
+  #nextCheck(isForced: boolean): HostReadMode {
     const { clock, configuration, source } = this.#options;
     const nowMs = clock.monotonicMs();
     const { resources } = source.current();
@@ -185,24 +185,24 @@ export class DirectorAgent {
   }
 
   /** @returns true when another round has to follow at once. */
-  async #round(check: HostCheck): Promise<boolean> {
+  async #round(check: HostReadMode): Promise<boolean> {
     const { host, followers = [] } = this.#options;
     const causes = this.#takeCauses(check);
-    await this.#check(check);
+    await this.#checkHost(check);
     const planned = await this.#planner.plan(this.#ledger.current, check, () => this.#readLedgerTime());
-    this.#record(planned);
+    this.#recordInLedger(planned);
     const written = await this.#writer.write(planned);
     this.#log.record(causes, planned, written);
-    if (written.result.failures.length === 0) this.#planner.noteApplied(planned);
+    if (written.applyResult.failures.length === 0) this.#planner.noteApplied(planned);
     const reconciled = { ...planned, ...check, host: host.state };
     const report = notifyFollowers(followers, reconciled);
     this.#publisher.publish(reconciled, { ...written, ...report, ledger: this.#ledger.current });
-    this.#hasReconciledFully ||= planned.view.isComplete;
+    this.#hasReconciledFully ||= planned.sourceSnapshot.isComplete;
     this.#fitness = planned.fitness;
-    return planned.plan.needsFollowUp && written.result.applied.length > 0;
+    return planned.plan.needsFollowUp && written.applyResult.applied.length > 0;
   }
 
-  #takeCauses({ isFull, isDriftCheck }: HostCheck): readonly RoundCause[] {
+  #takeCauses({ isFull, isDriftCheck }: HostReadMode): readonly RoundCause[] {
     if (isDriftCheck) this.#causes.add(isFull ? 'full check' : 'drift check');
     const causes = [...this.#causes];
     this.#causes.clear();
@@ -210,11 +210,11 @@ export class DirectorAgent {
   }
 
   /** Looks for changes on the host that no event announces, and repairs those that are outside the plan. */
-  async #check({ isFull, isDriftCheck }: HostCheck): Promise<void> {
+  async #checkHost({ isFull, isDriftCheck }: HostReadMode): Promise<void> {
     const { host, clock, logger, metrics } = this.#options;
     this.#followWallClock();
     if (isFull) {
-      this.#keepTimeouts();
+      this.#ensureIpvsTimeouts();
       // Reminds Ethernet switches of the MAC address through which this director's pods are reached.
       host.announceNodePath();
     }
@@ -222,12 +222,13 @@ export class DirectorAgent {
     await host.orphans?.adopt(this.desired?.allocations.marks);
     if (!isDriftCheck) return;
     host.conflicts.check(clock.monotonicMs());
-    host.checkForFlood(clock.monotonicMs());
+    host.checkForSynFlood(clock.monotonicMs());
     // Keeps the host's own address ahead of the VIPs on its interface, or the kubelet could take a VIP for the node's.
     host.keepOwnAddressFirst();
     // Restores the shared VIPs, routes and routing rules that another program has deleted.
-    host.restoreLosses(true);
+    host.restoreDeletedEntries(true);
     host.keepAcceptRa(Object.keys(this.#ledger.current.sysctlsBefore));
+    // The resync plans a few VirtualServices again from the same input, in case a change was missed.
     const repairedServices = await this.#planner.resync();
     if (repairedServices.length === 0) return;
     metrics?.count('lvs_director_resync_repairs_total', {});
@@ -236,26 +237,31 @@ export class DirectorAgent {
     });
   }
 
-  #keepTimeouts(): void {
+  #ensureIpvsTimeouts(): void {
     const { host, configuration } = this.#options;
     if (Object.keys(configuration.timeouts).length > 0) {
       const { timeoutsBefore: recordedTimeouts, services } = this.#ledger.current;
       // Services without recorded timeouts come from an older release, which did not record them.
-      const isInherited = recordedTimeouts === undefined && services.length > 0;
+      const isFromOlderRelease = recordedTimeouts === undefined && services.length > 0;
       this.#ledger.recordTimeouts(
-        noteReplacedTimeouts(recordedTimeouts, configuration.timeouts, host.readTimeouts(), isInherited),
+        computeReplacedTimeouts(
+          recordedTimeouts,
+          configuration.timeouts,
+          host.readTimeouts(),
+          isFromOlderRelease,
+        ),
       );
     }
     host.keepTimeouts();
   }
 
   /** New entries must be in the ledger before they are in the kernel. */
-  #record({ plan, maintenance }: PlannedReconcile): void {
+  #recordInLedger({ plan, maintenance }: PlannedReconcile): void {
     const { host, logger } = this.#options;
     logMaintenance(this.#ledger.current.maintenance, maintenance, logger);
     host.recordOriginalSysctls(plan.sysctls);
     this.#ledger.record(plan, maintenance, host.sysctlsBefore);
-    host.noteSysctls(this.#ledger.current.sysctlsBefore);
+    host.noteOriginalSysctls(this.#ledger.current.sysctlsBefore);
   }
 
   /**
@@ -286,7 +292,7 @@ export class DirectorAgent {
   #noteLedgerWrite(error: unknown): void {
     const { metrics, statusReporter } = this.#options;
     if (error !== undefined) metrics?.count('lvs_director_ledger_write_errors_total', {});
-    statusReporter.recordLedger(error);
+    statusReporter.recordLedgerWrite(error);
   }
 
   /** Logs each error only once, although the reconcile is retried every second. */

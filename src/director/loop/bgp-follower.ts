@@ -24,8 +24,8 @@ import { readDataEntry } from '../health/referenced-object.ts';
 import type { ReferenceStore } from '../health/reference-store.ts';
 import type { Host } from '../host/host.ts';
 import type { HostState } from '../host/host-state.ts';
-import type { DesiredView } from '../source/desired-source.ts';
-import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+import type { SourceSnapshot } from '../source/desired-source.ts';
+import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 
 export interface BgpFollowerOptions {
   readonly stateDirectory: string;
@@ -35,7 +35,7 @@ export interface BgpFollowerOptions {
   /** Has the passwords of BGPPeers. */
   readonly secrets: ReferenceStore;
   readonly host?: Pick<Host, 'keepBfdPorts'> | undefined;
-  /** Exchanges messages with the other directors. */
+  /** Exchanges messages with the other directors, so that they take turns in applying an edit of the BGP sessions. */
   readonly peers?: PeerMessaging | undefined;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -70,8 +70,13 @@ export class BgpFollower implements Follower {
    * Takes the result of a reconcile. `announcingPools` also cover the VIPs that are still served after leaving their
    * pool.
    */
-  follow({ view, announcingPools: addressPools, declared, host }: Reconciled): FollowerReport {
-    const { bgpPeers: peers = noPeers } = view.resources;
+  follow({
+    sourceSnapshot,
+    announcingPools: addressPools,
+    declared,
+    host,
+  }: AppliedReconcile): FollowerReport {
+    const { bgpPeers: peers = noPeers } = sourceSnapshot.resources;
     const isConfigured =
       peers.length > 0 || addressPools.some(({ spec }) => spec.announce?.routed?.peers !== undefined);
     if (!isConfigured && !this.#speaker.isInUse) return { bgp: this.#speaker.state };
@@ -82,10 +87,10 @@ export class BgpFollower implements Follower {
     const input = {
       peers,
       addressPools,
-      labels: this.#readLabels(view),
+      labels: this.#readLabels(sourceSnapshot),
       addresses: this.#caches.memo(listFixedAddresses, host.addresses, movingAddresses),
       defaultDevices: Object.values(host.uplinkHistory.defaultDevices).flat(),
-      isComplete: view.isComplete,
+      isComplete: sourceSnapshot.isComplete,
     };
     if (!isEqualJson(input, this.#input)) this.#speaker.update((this.#input = input));
     return { bgp: this.#speaker.state };
@@ -96,7 +101,7 @@ export class BgpFollower implements Follower {
   }
 
   /** Returns the labels of this node or host, by which a BGPPeer selects its directors. */
-  #readLabels({ cluster }: DesiredView): Readonly<Record<string, string>> {
+  #readLabels({ cluster }: SourceSnapshot): Readonly<Record<string, string>> {
     if (cluster === undefined) return standaloneLabels(hostname());
     const { nodes = {}, peers = [] } = cluster.facts;
     const [nodeAddress] = nodes[this.#options.nodeName ?? '']?.addresses ?? [];

@@ -10,8 +10,8 @@ import { acquireDirectorLock, compiledCodeFolder, savedTableFile } from '#restar
 import { drainedServersFile, drainedServersLock } from '#manifests';
 import { peersFolder } from '#peers';
 import { scriptMemoryFile } from '../scripts/script-memory.ts';
-import { readRouting, removeRouting, routingFile } from '../scripts/virtual-routing.ts';
-import { LedgerStore, readLedgerOnly, type Ledger } from '../state/ledger.ts';
+import { readSavedRouting, removeRouting, routingFile } from '../scripts/virtual-routing.ts';
+import { LedgerStore, peekLedger, type Ledger } from '../state/ledger.ts';
 import type { Host } from '../host/host.ts';
 import { openHost } from '../host/open-host.ts';
 
@@ -29,7 +29,7 @@ export interface CleanUpOptions {
 }
 
 /** The files and folders of the state directory, besides the ledger. */
-const storedNames = [
+const stateDirectoryEntries = [
   'last-good.json',
   'status.json',
   savedTableFile,
@@ -53,17 +53,17 @@ const storedNames = [
 export async function cleanUp(options: CleanUpOptions): Promise<boolean> {
   const lock = await acquireDirectorLock(options);
   try {
-    return await cleanUpLocked(options);
+    return await cleanUpHoldingLock(options);
   } finally {
     await lock.release();
   }
 }
 
 /** Like `cleanUp`, for a caller that already holds the lock. */
-export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
+export async function cleanUpHoldingLock(options: CleanUpOptions): Promise<boolean> {
   const { isDryRun, keepsServing = false, report } = options;
   const store = new LedgerStore(options.stateDirectory);
-  const { ledger, damage } = isDryRun ? readLedgerOnly(options.stateDirectory) : store.read();
+  const { ledger, damage } = isDryRun ? peekLedger(options.stateDirectory) : store.read();
   if (damage !== undefined) report(`Warning: ${damage}`);
   const host = openHost(options);
   try {
@@ -83,7 +83,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     }
     for (const [path, value] of findSysctlsToRestore(host, ledger))
       report(`${describeAction(isDryRun, 'restore')} ${path.replaceAll('/', '.')} = ${value}`);
-    for (const entry of readRouting(options, false))
+    for (const entry of readSavedRouting(options, false))
       report(`${describeAction(isDryRun, keepsServing ? 'keep' : 'delete')} ${entry}`);
     const bird = new BirdProcess(options.stateDirectory, options.clock, options.configuration.bird);
     const hasSessions = bird.configuration !== undefined;
@@ -93,7 +93,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
       `${describeAction(isDryRun, 'remove')} the iptables rules, the director's device, and the state file`,
     );
     if (isDryRun) return true;
-    forgetTable(options.stateDirectory);
+    deleteSavedTable(options.stateDirectory);
 
     const failures: string[] = [];
     const noteFailure = (outcome: unknown): void => {
@@ -129,7 +129,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
     for (const failure of new Set(failures)) report(`Failed: ${failure}`);
     if (failures.length > 0) return false;
     store.remove();
-    for (const name of storedNames)
+    for (const name of stateDirectoryEntries)
       rmSync(join(options.stateDirectory, name), { recursive: true, force: true });
     report(
       keepsServing
@@ -143,7 +143,7 @@ export async function cleanUpLocked(options: CleanUpOptions): Promise<boolean> {
 }
 
 /** Deletes the saved table. This comes first, so that nothing is restored if the host reboots during the cleanup. */
-function forgetTable(stateDirectory: string): void {
+function deleteSavedTable(stateDirectory: string): void {
   try {
     rmSync(join(stateDirectory, savedTableFile), { force: true });
   } catch {

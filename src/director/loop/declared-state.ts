@@ -29,13 +29,13 @@ import {
   type PlanInput,
   type Resources,
 } from '#plan';
-import { listAcceptingLocal } from '../host/accept-local.ts';
-import { computeFacts, readFtpPorts, type FactsInput } from '../host/facts.ts';
+import { listUplinksAcceptingLocal } from '../host/accept-local.ts';
+import { computeDirectorFacts, readFtpPorts, type HostFactsInput } from '../host/facts.ts';
 import { ReservedPages } from '../host/reserved-pages.ts';
 import type { Host } from '../host/host.ts';
 import type { HostState } from '../host/host-state.ts';
 import { SchedulerCatalogue } from '../host/scheduler-catalogue.ts';
-import type { DesiredView } from '../source/desired-source.ts';
+import type { SourceSnapshot } from '../source/desired-source.ts';
 import type { LastGoodStore } from '../state/last-good.ts';
 import type { Ledger } from '../state/ledger.ts';
 import { EventLoopYield } from '../host/event-loop-yield.ts';
@@ -73,10 +73,11 @@ export class DeclaredState {
    * number of real server entries.
    */
   #inherited: Pick<DirectorFacts, 'servedBefore' | 'entryCountAtStartup'> | undefined;
+  /** The last plan. `planned` is the result of `planServices`, and `state` adds what the probes through a VIP need. */
   #last:
     { readonly input: PlanInput; readonly planned: DesiredState; readonly state: DesiredState } | undefined;
   /** The other directors to which the kernel's table sent clients at the start. */
-  #usedPeers: readonly IpAddress[] | undefined;
+  #peersWithClients: readonly IpAddress[] | undefined;
   #dueAtMs: number | undefined;
   #awaitingResync: string[] = [];
 
@@ -116,46 +117,51 @@ export class DeclaredState {
    * Returns the pools that decide how VIPs are announced. They include the VIPs that stay in service after leaving the
    * ranges of their pool.
    */
-  listAnnouncingPools(view: DesiredView, { allocations }: Ledger): readonly AddressPoolResource[] {
-    const { addressRecords } = this.#keyObjects(view);
-    const { addressPools } = view.resources;
+  listAnnouncingPools(snapshot: SourceSnapshot, { allocations }: Ledger): readonly AddressPoolResource[] {
+    const { addressRecords } = this.#keyObjects(snapshot);
+    const { addressPools } = snapshot.resources;
     return listAnnouncingPools({ addressPools, addressRecords }, allocations.addresses, this.#caches);
   }
 
-  #keyObjects(view: DesiredView): KeyedResources {
-    return view.objects ?? keyResources(view.resources, this.#caches);
+  #keyObjects(snapshot: SourceSnapshot): KeyedResources {
+    return snapshot.objects ?? keyResources(snapshot.resources, this.#caches);
   }
 
-  async compute(view: DesiredView, ledger: Ledger, health?: HealthMemory): Promise<DesiredState> {
-    const objects = this.#keyObjects(view);
-    const declared = await this.#planIfChanged(view, objects, ledger);
+  async compute(snapshot: SourceSnapshot, ledger: Ledger, health?: HealthMemory): Promise<DesiredState> {
+    const objects = this.#keyObjects(snapshot);
+    const declared = await this.#planIfChanged(snapshot, objects, ledger);
     const nowMs = this.#options.clock.monotonicMs();
     const withOldServers = bridgeEdits({ declared, objects, health, nowMs }, this.#caches);
     this.#dueAtMs = withOldServers === declared ? undefined : nowMs + bridgeCheckMs;
     return withOldServers;
   }
 
-  async #planIfChanged(view: DesiredView, objects: KeyedResources, ledger: Ledger): Promise<DesiredState> {
+  async #planIfChanged(
+    snapshot: SourceSnapshot,
+    objects: KeyedResources,
+    ledger: Ledger,
+  ): Promise<DesiredState> {
     const { host } = this.#options;
     const caches = this.#caches;
-    // In a cluster, the controller notes which addresses were served.
+    // Each allocation records whether its address was ever served. A standalone director sets that mark itself. In a
+    // cluster, the controller does.
     const allocations =
-      view.cluster === undefined
+      snapshot.cluster === undefined
         ? caches.memo(noteServed, ledger.allocations, { addresses: host.state.addresses })
         : ledger.allocations;
-    const { addressPools, namespaceLabels, unreadableVirtualServices } = view.resources;
-    const facts = this.#readFacts(view, objects, ledger);
+    const { addressPools, namespaceLabels, unreadableVirtualServices } = snapshot.resources;
+    const facts = this.#readFacts(snapshot, objects, ledger);
     const input = {
       ...objects,
       addressPools,
-      announcingPools: this.listAnnouncingPools(view, ledger),
+      announcingPools: this.listAnnouncingPools(snapshot, ledger),
       namespaceLabels,
       unreadableVirtualServices,
       facts,
       allocations,
     };
     const last = this.#last;
-    if (last === undefined) return this.#planFirst(input, view.resources);
+    if (last === undefined) return this.#planFirst(input, snapshot.resources);
     if (isSameInputs(last.input, { ...input, lastAccepted: last.input.lastAccepted })) return last.state;
     return this.#plan({ ...input, lastAccepted: last.state.acceptedVersions });
   }
@@ -211,7 +217,7 @@ export class DeclaredState {
   }
 
   /** Collects the facts: all that the plan must know of this host and its cluster, besides the objects. */
-  #readFacts(view: DesiredView, { virtualServices }: KeyedResources, ledger: Ledger): DirectorFacts {
+  #readFacts(snapshot: SourceSnapshot, { virtualServices }: KeyedResources, ledger: Ledger): DirectorFacts {
     const { host, configuration } = this.#options;
     const { state, failover } = host;
     const facts = this.#caches.memo(computeHostFacts, configuration, {
@@ -225,7 +231,7 @@ export class DeclaredState {
       denyingChains: state.denyingChains,
       hasOtherFirewall: state.firewalls.length > 0 || state.needsTrackedPeers === true,
       conntrackStateRules: state.stateRules,
-      isFlooded: state.isFlooded,
+      isSynFlooded: state.isFlooded,
       hasNodePaths: state.hasNodePaths,
       reservedPages: this.#reservedPageCount,
       synchronizesConnections: failover?.synchronizesConnections === true,
@@ -234,7 +240,7 @@ export class DeclaredState {
       unavailableSchedulers: this.#schedulers.listUnavailable(
         this.#caches.tally(schedulerOf, virtualServices).keys(),
       ),
-      cluster: view.cluster?.facts,
+      cluster: snapshot.cluster?.facts,
     });
     this.#inherited ??= {
       servedBefore: listGrandfatheredEntries(state),
@@ -245,7 +251,7 @@ export class DeclaredState {
     const extraFacts = {
       ...this.#inherited,
       nodeName: this.#options.nodeName,
-      uplinksAcceptingLocal: listAcceptingLocal(facts.uplinks),
+      uplinksAcceptingLocal: listUplinksAcceptingLocal(facts.uplinks),
       vrrpRole: this.#vrrpRole,
     };
     return this.#caches.memo(extendFacts, facts, extraFacts);
@@ -260,8 +266,8 @@ export class DeclaredState {
     const role = host.failover?.role;
     // A director counts as gone after `silentBeats` intervals of `beatMs` without a message.
     if (role === undefined || clock.monotonicMs() - this.#startMs > silentBeats * beatMs) return role;
-    this.#usedPeers ??= host.failover?.peers.filter((ip) => getsDirectClients(ip, host.state.table));
-    return { ...role, livePeers: [...new Set([...role.livePeers, ...(this.#usedPeers ?? [])])] };
+    this.#peersWithClients ??= host.failover?.peers.filter((ip) => getsDirectClients(ip, host.state.table));
+    return { ...role, livePeers: [...new Set([...role.livePeers, ...(this.#peersWithClients ?? [])])] };
   }
 }
 
@@ -270,10 +276,10 @@ const lastFacts = cacheSlot<DirectorFacts>(isEqualJson);
 /** Equal facts keep their identity, so that a new VIP, for example, does not invalidate what follows from them. */
 function computeHostFacts(
   configuration: DirectorConfiguration,
-  input: Omit<FactsInput, 'configuration'>,
+  input: Omit<HostFactsInput, 'configuration'>,
   caches: Caches,
 ): DirectorFacts {
-  return caches.keep(lastFacts, computeFacts({ ...input, configuration }));
+  return caches.keep(lastFacts, computeDirectorFacts({ ...input, configuration }));
 }
 
 /** Whether the table sends clients to this address by DR or TUN. */

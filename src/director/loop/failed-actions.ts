@@ -4,8 +4,8 @@ import type { Host } from '../host/host.ts';
 import type { Follower } from './follower.ts';
 
 /**
- * Retries the state files whose write has failed. It reports them in the status, together with the failed repairs that
- * are made outside the plan.
+ * Retries the state files whose write has failed, and reports them in the status. It also reports the host's failed
+ * repairs, which are made outside the plan.
  */
 export function createFailureFollower(host: Pick<Host, 'failedRepairs'>, stateDirectory: string): Follower {
   let writeFailures: readonly string[] = [];

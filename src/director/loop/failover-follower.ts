@@ -18,7 +18,7 @@ import {
 } from '#plan';
 import { ClientMonitor } from '../host/client-monitor.ts';
 import type { Host } from '../host/host.ts';
-import { hasOnlyVips, SharedConnections, type SharingState } from '../host/shared-connections.ts';
+import { hasOnlyVips, SharedConnections, type VipSharingState } from '../host/shared-connections.ts';
 import { createDeadLinkFinder, createCarrierTest } from '../host/uplink-monitor.ts';
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
 import { isLinkLocal } from '../host/facts.ts';
@@ -26,11 +26,11 @@ import type { HostState } from '../host/host-state.ts';
 import { timerSlackMs } from '../host/maintenance-monitor.ts';
 import { isDrained } from '../state/maintenance.ts';
 import type { DirectorScripts } from '../scripts/director-scripts.ts';
-import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 
 export interface FailoverFollowerOptions {
   readonly host: Pick<Host, 'state' | 'traffic'>;
-  readonly scripts?: Pick<DirectorScripts, 'failing' | 'adjustingPriority'> | undefined;
+  readonly scripts?: Pick<DirectorScripts, 'failingScripts' | 'scriptsAdjustingPriority'> | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: DirectorMetrics | undefined;
@@ -50,8 +50,8 @@ export class FailoverFollower implements Follower {
   readonly #connections: SharedConnections;
   readonly #clients: ClientMonitor;
   readonly #caches: Caches;
-  #state: SharingState | undefined;
-  #inputs = {};
+  #state: VipSharingState | undefined;
+  #lastInputs = {};
   #updatedMs = Number.NEGATIVE_INFINITY;
 
   constructor(failover: Failover, options: FailoverFollowerOptions) {
@@ -70,8 +70,8 @@ export class FailoverFollower implements Follower {
     return this.#updatedMs + (isElecting ? electingUpdateMs : updateMs);
   }
 
-  follow(reconciled: Reconciled): FollowerReport {
-    const { view, desired, health, host, isDriftCheck } = reconciled;
+  follow(reconciled: AppliedReconcile): FollowerReport {
+    const { sourceSnapshot: sourceView, desired, health, host, isDriftCheck } = reconciled;
     const nowMs = this.#options.clock.monotonicMs();
     const electionFacts = this.#collectElectionFacts(reconciled);
     const { links, addresses, packetRules } = host;
@@ -81,12 +81,16 @@ export class FailoverFollower implements Follower {
       addresses,
       packetRules,
       pools: reconciled.announcingPools,
-      cluster: view.cluster?.facts,
+      cluster: sourceView.cluster?.facts,
       priorities: this.#failover.peerPriorityChangeCount,
     };
     // An update handles all VIPs at once, so it is skipped for changes that do not affect the election, such as a new
     // weight or pod.
-    if (isDriftCheck || nowMs + timerSlackMs >= (this.dueAtMs ?? 0) || !isSameInputs(this.#inputs, inputs))
+    if (
+      isDriftCheck ||
+      nowMs + timerSlackMs >= (this.dueAtMs ?? 0) ||
+      !isSameInputs(this.#lastInputs, inputs)
+    )
       this.#update(
         {
           ...electionFacts,
@@ -97,43 +101,52 @@ export class FailoverFollower implements Follower {
         desired,
         nowMs,
       );
-    this.#inputs = inputs;
+    this.#lastInputs = inputs;
     return { failover: this.#state, problems: describeRelayProblem(this.#failover) };
   }
 
-  #describeRelay({ desired, progress }: Reconciled): NonNullable<ElectionHealth['relay']> {
+  #describeRelay({ desired, maintenanceProgress }: AppliedReconcile): NonNullable<ElectionHealth['relay']> {
     const { traffic, state } = this.#options.host;
     return {
       uplinks: desired.ruleSources.host.uplinks ?? [],
       defaultDevices: state.uplinkHistory.defaultDevices.IPv4,
-      isDrainComplete: progress !== undefined && isDrained(progress),
-      countConnections: () => traffic.countConnections(listRelayed(desired)).active,
+      isDrainComplete: maintenanceProgress !== undefined && isDrained(maintenanceProgress),
+      countConnections: () => traffic.countConnections(listRelayedServices(desired)).active,
     };
   }
 
   /** Returns what the VRRP election needs to know about this director in order to set its priority. */
   #collectElectionFacts(
-    reconciled: Reconciled,
+    reconciled: AppliedReconcile,
   ): Omit<ElectionHealth, 'hasClients' | 'hasConnections' | 'hasLink'> {
-    const { view, declared, desired, host, maintenance, health, fitness: decision, unrouted } = reconciled;
+    const {
+      sourceSnapshot: sourceView,
+      declared,
+      desired,
+      host,
+      maintenance,
+      health,
+      fitness,
+      unrouted: unroutedServices,
+    } = reconciled;
     const caches = this.#caches;
     const rules = {
-      mayPeersDiffer: view.cluster === undefined,
+      mayPeersDiffer: sourceView.cluster === undefined,
       deadLinkTo: caches.memo(memoizeDeadLinkFinder, host.addresses, { links: host.links }),
     };
     return {
-      canServe: decision.canServe,
-      unfitReason: decision.unfitReason,
-      hasHealthyServers: decision.canBeRoutedMaster,
+      canServe: fitness.canServe,
+      unfitReason: fitness.unfitReason,
+      hasHealthyServers: fitness.canBeRoutedMaster,
       routedVips: caches.memo(selectRoutedVips, desired.vips, {}),
       isDrained: maintenance !== undefined,
       uplinks: host.uplinkHistory.uplinks,
       // For each service, whether this director has a working real server for it.
       services: this.#failover.needsReconcile
-        ? listServiceReach(declared, health.memory, rules, caches, unrouted)
+        ? listServiceReach(declared, health.memory, rules, caches, unroutedServices)
         : [],
-      failingScripts: this.#options.scripts?.failing,
-      weightedScripts: this.#options.scripts?.adjustingPriority,
+      failingScripts: this.#options.scripts?.failingScripts,
+      weightedScripts: this.#options.scripts?.scriptsAdjustingPriority,
     };
   }
 
@@ -160,7 +173,7 @@ export class FailoverFollower implements Follower {
     if (state !== undefined) this.#log(before, state);
   }
 
-  #log(before: SharingState | undefined, state: SharingState): void {
+  #log(before: VipSharingState | undefined, state: VipSharingState): void {
     const { logger, metrics } = this.#options;
     const { groups, problem, syncProblem } = state;
     if (syncProblem !== undefined && syncProblem.message !== before?.syncProblem?.message)
@@ -192,7 +205,7 @@ export class FailoverFollower implements Follower {
  * Lists the services on routed VIPs whose connections must be relayed to this director, because no other director could
  * continue them.
  */
-function listRelayed(desired: DesiredState): readonly string[] {
+function listRelayedServices(desired: DesiredState): readonly string[] {
   // A VIP that is listed with port 0 has only its ICMP errors relayed, and no connections.
   const vips = new Set(desired.packetRules.routed?.flatMap(({ vip, endPort }) => (endPort > 0 ? vip : [])));
   return [...desired.services].flatMap(([name, service]) =>
@@ -256,6 +269,6 @@ function memoizeDeadLinkFinder(
 }
 
 /** Replaces errors by their messages. A message is no enumerable field, so a comparison would miss it. */
-function toComparable(state: SharingState | undefined) {
+function toComparable(state: VipSharingState | undefined) {
   return state && { ...state, problem: state.problem?.message, syncProblem: state.syncProblem?.message };
 }

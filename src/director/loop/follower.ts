@@ -1,10 +1,10 @@
 import type { HostState } from '../host/host-state.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
-import type { HostCheck, PlannedReconcile } from './reconcile-planner.ts';
+import type { HostReadMode, PlannedReconcile } from './reconcile-planner.ts';
 
 /** A reconcile whose changes have been sent to the kernel. */
-export interface Reconciled extends PlannedReconcile, HostCheck {
+export interface AppliedReconcile extends PlannedReconcile, HostReadMode {
   readonly host: HostState;
 }
 
@@ -19,12 +19,15 @@ export interface FollowerReport extends Pick<ReconcileResult, 'failover' | 'bgp'
  */
 export interface Follower {
   /** @param earlier the reports of the followers before it */
-  follow(reconciled: Reconciled, earlier: FollowerReport): FollowerReport;
+  follow(reconciled: AppliedReconcile, earlier: FollowerReport): FollowerReport;
   /** The monotonic time by which it needs another reconcile, if any. */
   readonly dueAtMs?: number | undefined;
 }
 
-export function notifyFollowers(followers: readonly Follower[], reconciled: Reconciled): FollowerReport {
+export function notifyFollowers(
+  followers: readonly Follower[],
+  reconciled: AppliedReconcile,
+): FollowerReport {
   return followers.reduce<FollowerReport>((earlier, follower) => {
     const { problems = [], ...states } = follower.follow(reconciled, earlier);
     return { ...earlier, ...states, problems: [...(earlier.problems ?? []), ...problems] };

@@ -3,7 +3,7 @@ import { formatObjectRef } from '#api';
 import { ipToBytes, keepIfEqual } from '#base';
 import type { DesiredVirtualService } from '#plan';
 import type { ProblemStatus } from '../source/desired-source.ts';
-import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 
 const procFiles = [
   ...['port_range', 'reserved_ports'].map((name) => `sys/net/ipv4/ip_local_${name}`),
@@ -20,10 +20,10 @@ const hasPort = (list: string, port: number): boolean =>
  * Warns about services on the node's own address whose port the host uses too: a program listens on it, or it is in the
  * range of ephemeral source ports.
  */
-export class HostListeners implements Follower {
+export class PortClashMonitor implements Follower {
   #problems: readonly ProblemStatus[] = [];
 
-  follow({ declared, plan, isFull }: Reconciled): FollowerReport {
+  follow({ declared, plan, isFull }: AppliedReconcile): FollowerReport {
     // /proc is searched again only in a full reconcile, or if an IPVS service itself has changed.
     if (
       isFull ||

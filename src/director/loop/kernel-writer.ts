@@ -15,7 +15,7 @@ import type { Host } from '../host/host.ts';
 import { RetryGate } from '../host/retry-gate.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import type { PlannedReconcile } from './reconcile-planner.ts';
-import { VipReleases } from './vip-releases.ts';
+import { DelayedVipReleases } from './vip-releases.ts';
 
 export interface KernelWriterOptions {
   readonly host: Host;
@@ -24,7 +24,7 @@ export interface KernelWriterOptions {
   readonly metrics?: DirectorMetrics | undefined;
 }
 
-export type WriteResult = Pick<ReconcileResult, 'result' | 'failures' | 'conflictingWriter'>;
+export type WriteResult = Pick<ReconcileResult, 'applyResult' | 'failures' | 'conflictingWriter'>;
 
 /**
  * Sends the changes of a plan to the kernel, except those that must wait: the retry of a failed change, a VIP that is
@@ -35,7 +35,7 @@ export class KernelWriter {
   readonly #options: KernelWriterOptions;
   readonly #retryGate = new RetryGate();
   readonly #conflictingWriter: ConflictingWriterMonitor;
-  readonly #releases: VipReleases;
+  readonly #releases: DelayedVipReleases;
   #failures = new Map<string, ChangeFailure>();
   #dueAtMs = Infinity;
   /** What the last plan was made from, if all of it was applied. */
@@ -43,7 +43,7 @@ export class KernelWriter {
 
   constructor(options: KernelWriterOptions) {
     this.#options = options;
-    this.#releases = new VipReleases((vip) => options.host.failover?.vips.has(vip) === true);
+    this.#releases = new DelayedVipReleases((vip) => options.host.failover?.vips.has(vip) === true);
     this.#conflictingWriter = new ConflictingWriterMonitor(options.host, options.logger);
   }
 
@@ -57,7 +57,7 @@ export class KernelWriter {
     desired,
     health,
     isRampStep,
-    view: { isComplete, resources },
+    sourceSnapshot: { isComplete, resources },
   }: PlannedReconcile): Promise<WriteResult> {
     const { host, clock } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -66,10 +66,19 @@ export class KernelWriter {
     // If the same plan was fully applied before, nothing is written. Otherwise a write that the host accepts without
     // effect would be repeated each second.
     const dueChanges = isSameInputs(this.#lastAppliedInputs, inputs) ? [] : plan.changes;
-    const withoutEarlyReleases = this.#releases.select(dueChanges, desired, resources.addressPools, nowMs);
+    const withoutEarlyReleases = this.#releases.withoutDelayedReleases(
+      dueChanges,
+      desired,
+      resources.addressPools,
+      nowMs,
+    );
     const uncontested = this.#conflictingWriter.select(withoutEarlyReleases, nowMs);
-    const { changes, wakeAfterMs = Infinity } = host.conflicts.select(uncontested.changes, nowMs, () =>
-      listStartingVips(health.memory, desired),
+    // `host.conflicts` probes VIPs for duplicates before they are bound. It also holds back the VIPs whose new servers
+    // are not ready yet (`listStartingVips`).
+    const { changes, wakeAfterMs = Infinity } = host.conflicts.selectApplicable(
+      uncontested.changes,
+      nowMs,
+      () => listStartingVips(health.memory, desired),
     );
     const drainsInMs = (plan.wakeAtMs ?? Infinity) - clock.wallMs();
     this.#dueAtMs = Math.min(
@@ -77,8 +86,8 @@ export class KernelWriter {
       clock.monotonicMs() + Math.min(wakeAfterMs, drainsInMs),
     );
     // Creates the macvlan interfaces through which pods on directors are reached.
-    host.keepNodePaths(desired.nodePaths);
-    const result = await applyChanges(changes, {
+    host.ensureNodePaths(desired.nodePaths);
+    const applyResult = await applyChanges(changes, {
       host,
       gate: this.#retryGate,
       nowMs: clock.monotonicMs(),
@@ -86,10 +95,10 @@ export class KernelWriter {
       observed: host.state,
     });
     const isDone =
-      result.applied.length === dueChanges.length && plan.drains.length === 0 && !plan.needsFollowUp;
+      applyResult.applied.length === dueChanges.length && plan.drains.length === 0 && !plan.needsFollowUp;
     this.#lastAppliedInputs = isDone ? inputs : {};
-    this.#noteResult(plan, result, isRampStep);
-    return { result, failures: this.#failures, conflictingWriter: this.#conflictingWriter.describe() };
+    this.#noteResult(plan, applyResult, isRampStep);
+    return { applyResult, failures: this.#failures, conflictingWriter: this.#conflictingWriter.describe() };
   }
 
   #noteResult(plan: ChangePlan, result: ApplyResult, isRampStep: boolean): void {

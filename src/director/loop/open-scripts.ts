@@ -32,19 +32,18 @@ export function openScripts(
   if (virtualRouting === undefined) removeRouting(options);
   if ((scripts ?? virtualRouting) === undefined) return undefined;
   const file = new ScriptMemoryFile(stateDirectory, logger);
-  const memory = file.read();
+  const savedState = file.read();
   // The saved state of the scripts counts only if the last director wrote it. An older release may have run hooks in
   // between without saving that. An unreadable status file is left in place here.
   const lastStatus = readStoredFile(join(stateDirectory, 'status.json'), statusFormat, {
     renamesUnreadable: false,
   }).value;
-  const isCurrent =
-    failover?.isRunning === true && (lastStatus === undefined || lastStatus.pid === memory?.pid);
-  // The callback runs when the scripts of another director have changed its VRRP priority.
+  const isSavedStateCurrent =
+    failover?.isRunning === true && (lastStatus === undefined || lastStatus.pid === savedState?.pid);
   failover?.onPeerPriorityChange(wake);
   return new DirectorScripts(configuration, {
     ...options,
-    memory: isCurrent ? memory : undefined,
+    memory: isSavedStateCurrent ? savedState : undefined,
     hadVipsAtStart: failover?.hasSharedAddresses === true,
     routing: virtualRouting && new VirtualRouting(virtualRouting, options, wake),
     saveMemory: (next) => file.write(next, pid),

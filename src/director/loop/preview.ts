@@ -13,7 +13,7 @@ import { KubeSource } from '../source/kube-source.ts';
 import { ManifestSource } from '../source/manifest-source.ts';
 import { watchOwnDirector } from '../source/own-director.ts';
 import { LastGoodStore, type LastGood } from '../state/last-good.ts';
-import { readLedgerOnly } from '../state/ledger.ts';
+import { peekLedger } from '../state/ledger.ts';
 import { collectProblems } from '../status/status-parts.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
 import { previewRamps } from './ramps.ts';
@@ -93,7 +93,7 @@ export async function previewCluster(
     onChange: () => {},
   });
   const address = await connection.serverAddress();
-  source.setServerAddresses(address === undefined ? [] : [address]);
+  source.setApiServerAddresses(address === undefined ? [] : [address]);
   const watched = [...clusterKindList(kinds), ownDirector];
   for (const kind of watched) kind.start();
   try {
@@ -121,7 +121,7 @@ async function previewReconcile(
       const resource = (lastGoodObjects ??= lastGood.load()).objects.get(formatObjectRef(owner))?.resource;
       return resource?.kind === 'RealServer' ? resource.spec.weight : undefined;
     });
-    const { ledger, damage } = readLedgerOnly(options.stateDirectory);
+    const { ledger, damage } = peekLedger(options.stateDirectory);
     if (damage !== undefined) warnUnusable(options.logger, damage);
     const planWith = (health: DirectorHealth): Promise<PlannedReconcile> => {
       const weights =
@@ -149,7 +149,7 @@ async function previewReconcile(
       problems: collectProblems({
         ...planned,
         failures: new Map(),
-        contested: [],
+        contestedVips: [],
         locate: (object, path) => source.locate(object, path),
       }),
     };

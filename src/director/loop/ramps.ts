@@ -25,12 +25,12 @@ export interface RampStage {
    * Whether the services were unchanged at the last call, so that only the periodic step of a ramp can have changed the
    * result.
    */
-  readonly hasOnlyStepped?: boolean;
+  readonly isOnlyRampStep?: boolean;
   apply(desired: DesiredState, nowMs: number): Promise<DesiredState> | DesiredState;
 }
 
 interface WatchedService {
-  readonly ramp: Ramp | Damper;
+  readonly rampOrDamper: Ramp | Damper;
   /** The service before the ramp has lowered its weights. */
   readonly base: DesiredVirtualService;
   readonly ramped: DesiredVirtualService;
@@ -61,14 +61,14 @@ const timeWaitSeconds = 120;
  * service, and decides when a service's connection counts are read.
  */
 export class Ramps implements RampStage {
-  hasOnlyStepped = false;
+  isOnlyRampStep = false;
   readonly #host: RampHost;
   readonly #watched = new Map<string, WatchedService>();
   /** The services in the order of their turns. Dampers have their own queue, so that they never delay a ramp. */
   readonly #queues = { ramps: new Set<string>(), dampers: new Set<string>() };
-  #input: DesiredState['services'] | undefined;
-  #output: DesiredState['services'] | undefined;
-  #stepAtMs = 0;
+  #lastInput: DesiredState['services'] | undefined;
+  #lastOutput: DesiredState['services'] | undefined;
+  #nextStepAtMs = 0;
   #steps = 0;
 
   constructor(host: RampHost) {
@@ -77,17 +77,19 @@ export class Ramps implements RampStage {
 
   /** When the next step is due, on the monotonic clock. */
   get dueAtMs(): number | undefined {
-    return [...this.#watched.values()].some(({ ramp }) => ramp.isDamping) ? this.#stepAtMs : undefined;
+    return [...this.#watched.values()].some(({ rampOrDamper }) => rampOrDamper.isDamping)
+      ? this.#nextStepAtMs
+      : undefined;
   }
 
   /** @param desired the state with health applied */
   async apply(desired: DesiredState, nowMs: number): Promise<DesiredState> {
     const { services } = desired;
-    const edited = listEdits(this.#input, services).map(({ key }) => key);
+    const edited = listEdits(this.#lastInput, services).map(({ key }) => key);
     const keys = new Set(edited.filter((key) => this.#noteEdit(key, services.get(key))));
     // A step may run a little before it is due, because the director's drift check, which starts a reconcile each
     // second, may come early.
-    if (nowMs >= this.#stepAtMs - stepMs / 10)
+    if (nowMs >= this.#nextStepAtMs - stepMs / 10)
       for (const key of this.#beginStep(services, nowMs)) keys.add(key);
     for (const [index, key] of [...keys].entries()) {
       this.#step(key, desired, nowMs);
@@ -97,10 +99,10 @@ export class Ramps implements RampStage {
     const edits = [...edited, ...keys].map(
       (key) => [key, this.#watched.get(key)?.ramped ?? services.get(key)] as const,
     );
-    this.hasOnlyStepped = edited.length === 0;
-    this.#input = services;
-    this.#output = withEdits(this.#output ?? services, new Map(edits));
-    return { ...desired, services: this.#output };
+    this.isOnlyRampStep = edited.length === 0;
+    this.#lastInput = services;
+    this.#lastOutput = withEdits(this.#lastOutput ?? services, new Map(edits));
+    return { ...desired, services: this.#lastOutput };
   }
 
   /** @returns whether the service needs a step now */
@@ -112,7 +114,7 @@ export class Ramps implements RampStage {
     if (this.#watched.has(key)) return true;
     // A new damper normally waits for its service's turn. It begins at once only to continue from the weights that an
     // earlier process has left in the kernel.
-    const mayBegin = kind === 'ramps' || (kind === 'dampers' && this.#input?.has(key) !== true);
+    const mayBegin = kind === 'ramps' || (kind === 'dampers' && this.#lastInput?.has(key) !== true);
     return mayBegin && !isSameMap(this.#weightsBefore(key), weightsOf(service));
   }
 
@@ -121,7 +123,7 @@ export class Ramps implements RampStage {
    * kernel's differ from the desired ones, the cause is an edit, or a ramp that had not ended before a restart.
    */
   #weightsBefore(key: string): Weights {
-    return weightsOf(this.#input?.get(key) ?? this.#host.state.table.get(key));
+    return weightsOf(this.#lastInput?.get(key) ?? this.#host.state.table.get(key));
   }
 
   /** @returns the services with a running ramp, and those whose turn it is */
@@ -129,11 +131,11 @@ export class Ramps implements RampStage {
     this.#steps++;
     const inTurn = new Set(Object.values(this.#queues).flatMap((queue) => this.#takeTurn(queue, services)));
     const running = { ramps: 0, dampers: 0 };
-    for (const [key, { ramp, base }] of this.#watched) {
-      if (ramp.isDamping) running[base.hasDamper ? 'dampers' : 'ramps'] += base.realServers.size;
+    for (const [key, { rampOrDamper, base }] of this.#watched) {
+      if (rampOrDamper.isDamping) running[base.hasDamper ? 'dampers' : 'ramps'] += base.realServers.size;
       else if (!inTurn.has(key)) this.#watched.delete(key);
     }
-    this.#stepAtMs = nowMs + stepMs * Math.max(1, running.ramps / maxServersPerStep);
+    this.#nextStepAtMs = nowMs + stepMs * Math.max(1, running.ramps / maxServersPerStep);
     const skipsDampers = this.#steps % Math.ceil(running.dampers / maxServersPerStep) > 0;
     const keys = [...inTurn, ...this.#watched.keys()];
     return skipsDampers ? keys.filter((key) => !this.#queues.dampers.has(key)) : keys;
@@ -156,10 +158,10 @@ export class Ramps implements RampStage {
     if (base === undefined || !this.#host.state.table.has(key)) return void this.#watched.delete(key);
     const observed = this.#host.traffic.observeRealServerStats(base.key);
     const last = this.#watched.get(key);
-    const ramp =
-      last?.ramp ??
+    const rampOrDamper =
+      last?.rampOrDamper ??
       (base.hasDamper
-        ? new Damper(this.#input?.has(key) === true ? undefined : this.#weightsBefore(key))
+        ? new Damper(this.#lastInput?.has(key) === true ? undefined : this.#weightsBefore(key))
         : new Ramp(this.#weightsBefore(key), connectionRateOf(observed), nowMs));
     const settings: RampSettings = {
       // How long the kernel goes on counting a closed connection.
@@ -167,16 +169,17 @@ export class Ramps implements RampStage {
         1000 *
         (countUdpPorts(base.key, allocations.marks) > 0 ? this.#host.readTimeouts().udp : timeWaitSeconds),
       isPersistent: (base.config.flags & serviceFlags.PERSISTENT) !== 0,
-      // twos draws two servers by their weights, so one with less than half its weight cannot get its share.
+      // The scheduler `twos` draws two servers by their weights. So a server with less than half its weight cannot get
+      // its share.
       minFactor: base.config.scheduler === 'twos' ? 0.5 : 0,
     };
     const readings = [...weightsOf(base)].map(
       ([name, weight]) => [name, toReading(weight, observed.get(name))] as const,
     );
-    const weights = ramp.step(new Map(readings), settings, nowMs);
+    const weights = rampOrDamper.step(new Map(readings), settings, nowMs);
     const isSame =
       last?.base === base && weights !== undefined && isSameMap(weightsOf(last.ramped), weights.weights);
-    this.#watched.set(key, { ramp, base, ramped: isSame ? last.ramped : withWeights(base, weights) });
+    this.#watched.set(key, { rampOrDamper, base, ramped: isSame ? last.ramped : withWeights(base, weights) });
   }
 }
 
@@ -256,6 +259,7 @@ function withWeights(
     realServers.set(key, {
       ...server,
       config: { ...server.config, weight },
+      // The ramp multiplies all weights by `scale` for finer steps, so only a weight below that product is lowered.
       ...(weight < Math.round(server.config.weight * ramped.scale) && loweredFlag),
     });
   }

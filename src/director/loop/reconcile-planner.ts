@@ -15,9 +15,9 @@ import {
 import { FitnessMonitor, type FitnessOptions } from '../fitness/fitness-monitor.ts';
 import type { FitnessDecision } from '../fitness/fitness-decision.ts';
 import { noHealth, type DirectorHealth, type HealthState } from '../health/director-health.ts';
-import { MaintenanceMonitor, tableForHealth } from '../host/maintenance-monitor.ts';
+import { MaintenanceMonitor, withoutMaintenanceWeights } from '../host/maintenance-monitor.ts';
 import { UplinkMonitor } from '../host/uplink-monitor.ts';
-import type { DesiredSource, DesiredView } from '../source/desired-source.ts';
+import type { DesiredSource, SourceSnapshot } from '../source/desired-source.ts';
 import type { Ledger } from '../state/ledger.ts';
 import { nextMaintenance, type Maintenance, type MaintenanceProgress } from '../state/maintenance.ts';
 import type { DirectorWeights } from '../weights/director-weights.ts';
@@ -64,7 +64,7 @@ export interface ReconcilePlannerOptions
   readonly caches?: Caches;
 }
 
-export interface HostCheck {
+export interface HostReadMode {
   /** Whether to read everything from the host. */
   readonly isFull: boolean;
   /** Whether to run the cheap drift check for changes by other programs, or to trust the cached host state. */
@@ -74,7 +74,7 @@ export interface HostCheck {
 /** What a reconcile has read, and what it will change. */
 export interface PlannedReconcile {
   /** The objects as their source has supplied them. */
-  readonly view: DesiredView;
+  readonly sourceSnapshot: SourceSnapshot;
   /**
    * The pools that decide how VIPs are announced. They include the VIPs that stay in service after leaving the ranges
    * of their pool.
@@ -90,8 +90,7 @@ export interface PlannedReconcile {
   readonly unrouted: ReadonlyMap<string, true>;
   /** The maintenance that a user has requested to drain this director, if any. */
   readonly maintenance: Maintenance | undefined;
-  /** How far that drain has come. */
-  readonly progress: MaintenanceProgress | undefined;
+  readonly maintenanceProgress: MaintenanceProgress | undefined;
   readonly plan: ChangePlan;
   /** Whether only ramps have changed the services since the last reconcile. */
   readonly isRampStep: boolean;
@@ -157,18 +156,18 @@ export class ReconcilePlanner {
   }
 
   /** @param readTime returns the wall time to compare with the times in the ledger */
-  async plan(ledger: Ledger, check: HostCheck, readTime?: () => number): Promise<PlannedReconcile> {
+  async plan(ledger: Ledger, check: HostReadMode, readTime?: () => number): Promise<PlannedReconcile> {
     const { host, source, clock, weights } = this.#options;
     const startMs = clock.monotonicMs();
     if (check.isDriftCheck) this.#declared.checkForDrift();
     if (check.isFull) this.#declared.checkFully();
-    const view = source.current();
-    const announcingPools = this.#declared.listAnnouncingPools(view, ledger);
+    const sourceSnapshot = source.current();
+    const announcingPools = this.#declared.listAnnouncingPools(sourceSnapshot, ledger);
     // `sharing` says which VIPs have started or stopped being shared with other directors.
     const sharing = host.failover?.vips.updateSharingPolicy({
-      directors: view.cluster && (view.cluster.facts.peers ?? noDirectors),
+      directors: sourceSnapshot.cluster && (sourceSnapshot.cluster.facts.peers ?? noDirectors),
       addressPools: announcingPools,
-      isComplete: view.isComplete,
+      isComplete: sourceSnapshot.isComplete,
     });
     if (sharing !== undefined) host.conflicts.followSharing(sharing, startMs);
     await host.observeInBackground(check);
@@ -178,25 +177,33 @@ export class ReconcilePlanner {
       ...(check.isDriftCheck ? this.#servicesToRecount : []),
     ]);
     const nowMs = readTime?.() ?? clock.wallMs();
-    const maintenance = nextMaintenance((view.cluster ?? source).ownDirector, ledger.maintenance, nowMs);
-    const declared = await this.#declared.compute(view, ledger, this.#options.health?.memory);
+    const maintenance = nextMaintenance(
+      (sourceSnapshot.cluster ?? source).ownDirector,
+      ledger.maintenance,
+      nowMs,
+    );
+    const declared = await this.#declared.compute(sourceSnapshot, ledger, this.#options.health?.memory);
     const withWeights = weights === undefined ? declared : await weights.apply(declared, this.#caches);
-    const { health, desired: effective } = this.#applyHealth(withWeights, ledger, maintenance);
+    const { health, desired: withHealth } = this.#applyHealth(withWeights, ledger, maintenance);
     const isDrained = maintenance !== undefined;
     const fitness = this.#fitness.evaluate({
-      view,
+      sourceSnapshot,
       declared: withWeights,
-      effective,
+      effective: withHealth,
       health: health.memory,
       isDrained,
     });
-    const ramped = await this.#ramps.apply(effective, startMs);
+    const ramped = await this.#ramps.apply(withHealth, startMs);
     const announced = this.#withdraw(ramped, fitness, maintenance);
     const desired = this.#caches.keep(
       lastDesired,
       this.#staleRouteRepair.apply(announced, check.isDriftCheck),
     );
-    const progress = this.#maintenance.check(maintenance, { nowMs: startMs, ledger, desired: this.declared });
+    const maintenanceProgress = this.#maintenance.check(maintenance, {
+      nowMs: startMs,
+      ledger,
+      desired: this.declared,
+    });
     host.observeSysctls(desired.sysctls, check.isDriftCheck);
     // With thousands of servers the steps before and after this line take tens of milliseconds each.
     await new Promise((resolve) => setImmediate(resolve));
@@ -207,7 +214,7 @@ export class ReconcilePlanner {
         ownedVips: ledger.vips,
         drains: ledger.drains,
         drainSettings: ledger.drainSettings,
-        isComplete: view.isComplete,
+        isComplete: sourceSnapshot.isComplete,
         nowMs,
         previous: this.#previous?.desired,
         previousPacketRules: this.#previous?.packetRules,
@@ -219,17 +226,17 @@ export class ReconcilePlanner {
     this.#servicesToRecount = plan.servicesToRecount;
     this.#countAtMs = Math.min(isCountDue ? Infinity : this.#countAtMs, plan.wakeAtMs ?? Infinity);
     return {
-      view,
+      sourceSnapshot,
       announcingPools,
       declared,
       desired,
       health,
       fitness,
-      unrouted: this.#fitness.unrouted,
+      unrouted: this.#fitness.unroutedServices,
       maintenance,
-      progress,
+      maintenanceProgress,
       plan,
-      isRampStep: this.#ramps.hasOnlyStepped === true,
+      isRampStep: this.#ramps.isOnlyRampStep === true,
     };
   }
 
@@ -261,12 +268,12 @@ export class ReconcilePlanner {
    * the handover is over.
    */
   #withdraw(
-    effective: DesiredState,
+    withHealth: DesiredState,
     { withdrawn }: FitnessDecision,
     maintenance: Maintenance | undefined,
   ): DesiredState {
     const caches = this.#caches;
-    const served = withdrawUnservedVips(effective, caches);
+    const served = withdrawUnservedVips(withHealth, caches);
     const desired = withdrawRoutedVips(served, withdrawn === 'All' ? undefined : withdrawn, caches);
     return maintenance === undefined || this.#isHandingOver(maintenance, served)
       ? desired
@@ -286,7 +293,7 @@ export class ReconcilePlanner {
       declared,
       // The zero weights of maintenance are hidden from the health checks, because a server's first check state is
       // derived from its weight.
-      isInMaintenance ? tableForHealth(table, declared, ledger) : table,
+      isInMaintenance ? withoutMaintenanceWeights(table, declared, ledger) : table,
       this.#uplinks.areAllDown(links, this.#declared.uplinks),
       this.#caches,
     );

@@ -14,8 +14,8 @@ import { adviseOnUnknownPodNetwork, findPodNetworkProblems } from '../status/pod
 import { ProgrammedVersions } from '../status/programmed-versions.ts';
 import type { ReconcileResult } from '../status/status-parts.ts';
 import type { StatusReporter } from '../status/status-reporter.ts';
-import { rejectUnreachableVips } from '../status/unreachable-vips.ts';
-import type { FollowerReport, Reconciled } from './follower.ts';
+import { reportUnreachableVips } from '../status/unreachable-vips.ts';
+import type { FollowerReport, AppliedReconcile } from './follower.ts';
 import type { WriteResult } from './kernel-writer.ts';
 
 export interface ResultPublisherOptions {
@@ -29,7 +29,7 @@ export interface ResultPublisherOptions {
   readonly logger: Logger;
 }
 
-type Outcome = WriteResult & FollowerReport & Pick<ReconcileResult, 'ledger'>;
+type ReconcileOutcome = WriteResult & FollowerReport & Pick<ReconcileResult, 'ledger'>;
 
 const noVersions = {};
 
@@ -42,8 +42,10 @@ export class ResultPublisher {
   #rejections: readonly Rejection[] = [];
   /** What the last status was made from. */
   #lastInputs: readonly object[] = [];
-  #hostProblems: Pick<ReconcileResult, 'settings' | 'contested' | 'unfit'> = { contested: [] };
-  #last: { desired: DesiredState; added: readonly Rejection[]; merged: DesiredState } | undefined;
+  #hostProblems: Pick<ReconcileResult, 'settingProblems' | 'contestedVips' | 'unfitReason'> = {
+    contestedVips: [],
+  };
+  #lastMerge: { desired: DesiredState; added: readonly Rejection[]; merged: DesiredState } | undefined;
   readonly #locate: DesiredSource['locate'] = (object, path) => this.#options.source.locate(object, path);
 
   constructor(options: ResultPublisherOptions) {
@@ -51,16 +53,16 @@ export class ResultPublisher {
     this.#settings = new SettingsMonitor(options.configuration, options.logger);
   }
 
-  publish(reconciled: Reconciled, outcome: Outcome): void {
+  publish(reconciled: AppliedReconcile, outcome: ReconcileOutcome): void {
     const status = this.#describe(reconciled, outcome);
-    const { result, failures, host, ...rest } = status;
+    const { applyResult, failures, host, ...rest } = status;
     // These objects are new in each reconcile, but their values keep their identity, so they are compared field by
     // field.
     const parts = [rest, host, [...failures.values()]];
     const isSame = parts.every((part, at) => isSameInputs(this.#lastInputs[at] ?? {}, part));
     // A full check, which periodically reads the whole host, always publishes. That also repeats the writes that have
     // failed.
-    if (isSame && !reconciled.isFull && result.applied.length === 0) return;
+    if (isSame && !reconciled.isFull && applyResult.applied.length === 0) return;
     this.#lastInputs = parts;
     this.#save(reconciled, outcome);
     this.#options.statusReporter.update(status);
@@ -71,36 +73,46 @@ export class ResultPublisher {
     this.#options.statusReporter.recordReconcileFailure(error);
   }
 
-  #save({ view, desired, host }: Reconciled, { ledger }: Outcome): void {
+  #save({ sourceSnapshot, desired, host }: AppliedReconcile, { ledger }: ReconcileOutcome): void {
     const { lastGood, tableStore, source } = this.#options;
     lastGood.saveSoon({
       accepted: desired.accepted,
-      view: view.resources,
-      cluster: view.cluster?.facts,
+      view: sourceSnapshot.resources,
+      cluster: sourceSnapshot.cluster?.facts,
       fileOf: (object) => source.fileOf(objectRefOf(object)),
     });
-    // An incomplete view must not overwrite a saved table that was built from all objects.
-    if (view.isComplete) tableStore?.saveSoon(host, ledger.vips);
+    // `view` is the snapshot of the source's objects. If it is incomplete, the table is not saved, because that would
+    // overwrite one that was built from all objects.
+    if (sourceSnapshot.isComplete) tableStore?.saveSoon(host, ledger.vips);
   }
 
   #describe(
-    { view, desired, health, progress, fitness, plan }: Reconciled,
-    { problems = [], ...outcome }: Outcome,
+    { sourceSnapshot, desired, health, maintenanceProgress, fitness, plan }: AppliedReconcile,
+    { problems = [], ...outcome }: ReconcileOutcome,
   ): ReconcileResult {
     const { host, configuration } = this.#options;
-    // `contested` are the VIPs that other hosts use too, and `awaited` are those that are still probed before they are
-    // bound.
-    const { contested, awaited } = host.conflicts;
+    // `contested` are the VIPs that other hosts use too. The VIPs that await a reply are still being probed, and are
+    // not bound yet.
+    const { contested: contestedVips, vipsAwaitingReply } = host.conflicts;
     const hostRejections = [
-      ...rejectUnreachableVips(desired, outcome.failover, host.state, this.#caches),
-      ...reportVipFaults(desired, adviseOnMissingSubnets(outcome.failover, view.cluster !== undefined)),
-      ...adviseOnUnknownPodNetwork(desired, host.state, { cluster: view.cluster?.facts, configuration }),
+      ...reportUnreachableVips(desired, outcome.failover, host.state, this.#caches),
+      ...reportVipFaults(
+        desired,
+        adviseOnMissingSubnets(outcome.failover, sourceSnapshot.cluster !== undefined),
+      ),
+      ...adviseOnUnknownPodNetwork(desired, host.state, {
+        cluster: sourceSnapshot.cluster?.facts,
+        configuration,
+      }),
       ...plan.warnings,
       ...findFirewallProblems(desired, { host: host.state, configuration }, this.#caches),
     ];
-    const { addressPools } = view.resources;
-    const sharedPools = (view.cluster?.facts.peers?.length ?? 0) > 1 ? addressPools : [];
-    const isServing = view.isComplete && desired.services.size > 0 && awaited.length + contested.length === 0;
+    const { addressPools } = sourceSnapshot.resources;
+    const sharedPools = (sourceSnapshot.cluster?.facts.peers?.length ?? 0) > 1 ? addressPools : [];
+    const isServing =
+      sourceSnapshot.isComplete &&
+      desired.services.size > 0 &&
+      vipsAwaitingReply.length + contestedVips.length === 0;
     const lacksElection = isServing && host.failover?.sharesAddresses !== true;
     // With `DropsUnknown`, the host's firewall drops every connection that began on another host, because conntrack
     // counts it as INVALID.
@@ -108,30 +120,41 @@ export class ResultPublisher {
       host.failover?.synchronizesConnections === true &&
       desired.sysctls.has(conntrackPath) &&
       host.state.stateRules?.includes('DropsUnknown') === true;
-    const facts = {
+    const hostFacts = {
       addresses: host.state.addresses,
       addressPools,
       lacksElection,
       dropsMovedConnections,
       podNetworkProblems: findPodNetworkProblems(host.state),
     };
-    const settings = [...this.#settings.check(facts), ...listUnreadableTables(host.state), ...problems];
-    this.#hostProblems = keepIfEqual(this.#hostProblems, { settings, contested, unfit: fitness.unfit });
+    const settingProblems = [
+      ...this.#settings.check(hostFacts),
+      ...listUnreadableTables(host.state),
+      ...problems,
+    ];
+    this.#hostProblems = keepIfEqual(this.#hostProblems, {
+      settingProblems,
+      contestedVips,
+      unfitReason: fitness.unfitProblem,
+    });
     return {
       ...outcome,
-      view,
-      programmed: this.#programmedVersions.update(view.cluster?.versions ?? noVersions, awaited),
+      sourceSnapshot,
+      programmed: this.#programmedVersions.update(
+        sourceSnapshot.cluster?.versions ?? noVersions,
+        vipsAwaitingReply,
+      ),
       desired: this.#addRejections(
         desired,
         hostRejections,
-        reportContestedVips(desired, contested, sharedPools),
+        reportContestedVips(desired, contestedVips, sharedPools),
       ),
       ...this.#hostProblems,
       health,
       host: host.state,
       emptyServices: findEmptyServices(desired, host.state.table, this.#caches),
       announcementProblem: host.announcementProblem,
-      maintenance: progress,
+      maintenance: maintenanceProgress,
       locate: this.#locate,
     };
   }
@@ -147,11 +170,12 @@ export class ResultPublisher {
     contested: readonly Rejection[],
   ): DesiredState {
     const added = [...contested, ...hostRejections];
-    if (this.#last?.desired === desired && isEqualJson(this.#last.added, added)) return this.#last.merged;
+    if (this.#lastMerge?.desired === desired && isEqualJson(this.#lastMerge.added, added))
+      return this.#lastMerge.merged;
     this.#logRejections([...desired.rejections, ...hostRejections]);
     const merged =
       added.length === 0 ? desired : { ...desired, rejections: [...desired.rejections, ...added] };
-    this.#last = { desired, added, merged };
+    this.#lastMerge = { desired, added, merged };
     return merged;
   }
 

@@ -32,7 +32,7 @@ export class RoundLog {
   record(
     causes: readonly RoundCause[],
     { desired, plan, health }: PlannedReconcile,
-    { result }: WriteResult,
+    { applyResult }: WriteResult,
   ): void {
     const logger = this.#logger;
     const before = this.#services;
@@ -58,7 +58,7 @@ export class RoundLog {
         servers,
       });
     }
-    const applied = new Set(result.applied);
+    const applied = new Set(applyResult.applied);
     for (const change of plan.changes)
       logger.debug(applied.has(change) ? 'change applied' : 'change waits or has failed', {
         change: formatChange(change),

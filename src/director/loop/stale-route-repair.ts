@@ -29,12 +29,12 @@ export class StaleRouteRepair {
    * The DR servers that may have old connections, because this process has not added them as DR servers. The value is
    * true if this process has seen their method change, and false if they were already in the kernel at its start.
    */
-  readonly #suspects = new Map<string, boolean>();
+  readonly #suspectServers = new Map<string, boolean>();
   /** When each VIP was last not on this host. An ARP request for it is normal then, and no sign of a broken route. */
   readonly #absentAtMs = new Map<IpAddress, number>();
   readonly #toRepair = new Set<string>();
   /** The servers that are deleted from the kernel at the moment, and return at `dueAtMs`. */
-  #deleted: readonly string[] = [];
+  #deletedServers: readonly string[] = [];
   #table: IpvsTable | undefined;
 
   constructor(host: Host, clock: Clock) {
@@ -50,10 +50,10 @@ export class StaleRouteRepair {
     for (const { key, oldValue, newValue } of listEdits(last, table))
       for (const [name, { config }] of (last ? oldValue : newValue)?.realServers ?? []) {
         const isDirect = newValue?.realServers.get(name)?.config.forwarding === 'DR';
-        if (!isDirect && this.#suspects.size > 0 && this.#suspects.delete(formatEntry(key, name)))
+        if (!isDirect && this.#suspectServers.size > 0 && this.#suspectServers.delete(formatEntry(key, name)))
           this.#scheduleReturn();
         if (!isDirect || (last && config.forwarding === 'DR')) continue;
-        this.#suspects.set(formatEntry(key, name), last !== undefined);
+        this.#suspectServers.set(formatEntry(key, name), last !== undefined);
         // A UDP server leaves at once, because a flow would keep its old forwarding method for as long as it sends.
         if (last && newValue.key.kind === 'address' && newValue.key.protocol === 'UDP')
           this.#toRepair.add(formatEntry(key, name));
@@ -64,13 +64,15 @@ export class StaleRouteRepair {
   /** Marks the servers to repair as removed. They are deleted in two halves, so that the others serve meanwhile. */
   apply(desired: DesiredState, isDriftCheck: boolean): DesiredState {
     this.observe();
-    if (isDriftCheck && this.#suspects.size > 0) this.#findBrokenRoutes(desired);
+    if (isDriftCheck && this.#suspectServers.size > 0) this.#findBrokenRoutes(desired);
     if (this.#clock.monotonicMs() >= (this.dueAtMs ?? -Infinity)) {
-      this.#deleted = [...this.#toRepair].filter((_, at) => this.#deleted.length > 0 || at % 2 === 0);
-      for (const entry of this.#deleted) this.#toRepair.delete(entry);
+      this.#deletedServers = [...this.#toRepair].filter(
+        (_, at) => this.#deletedServers.length > 0 || at % 2 === 0,
+      );
+      for (const entry of this.#deletedServers) this.#toRepair.delete(entry);
       this.#scheduleReturn();
     }
-    const edits = [...Map.groupBy(this.#deleted, serviceOfEntry)].map(([key, entries]) => {
+    const edits = [...Map.groupBy(this.#deletedServers, serviceOfEntry)].map(([key, entries]) => {
       const service = desired.services.get(key);
       const servers = [...(service?.realServers ?? [])].map(
         ([name, server]) =>
@@ -89,7 +91,7 @@ export class StaleRouteRepair {
   }
 
   #scheduleReturn(): void {
-    this.dueAtMs = this.#deleted.length === 0 ? undefined : this.#clock.monotonicMs() + expiryMs;
+    this.dueAtMs = this.#deletedServers.length === 0 ? undefined : this.#clock.monotonicMs() + expiryMs;
   }
 
   /**
@@ -99,7 +101,7 @@ export class StaleRouteRepair {
   #findBrokenRoutes(desired: DesiredState): void {
     const { traffic, conflicts, failover } = this.#host;
     const nowMs = this.#clock.monotonicMs();
-    const unresolvedIps = new Set(traffic.listUnresolved('pending'));
+    const unresolvedIps = new Set(traffic.listUnresolvedNeighbours('pending'));
     const vipsOf = (entry: string): readonly IpAddress[] => {
       const service = desired.services.get(serviceOfEntry(entry));
       return service === undefined || service.isForProbes ? [] : listVipsOf(service.key, desired);
@@ -115,7 +117,7 @@ export class StaleRouteRepair {
         (desired.services.get(key)?.realServers.get(entry.slice(key.length + 1))?.config.weight ?? 0) > 0
       );
     };
-    const failing = [...this.#suspects].filter(
+    const failing = [...this.#suspectServers].filter(
       ([entry]) => vipsOf(entry).some(isResolvingOwnVip) && getsClients(entry),
     );
     // The neighbour table names only the VIP and not the server, so servers that are known to have changed are repaired

@@ -2,7 +2,7 @@ import { isLvsError, formatErrorForUser, type Clock, type LvsError } from '#base
 import { hasTrait, rulesOfVip, type ConntrackTable, type PacketRules } from '#host-network';
 import type { Change } from '#plan';
 import { readConntrack } from '#runtime';
-import type { Follower, FollowerReport, Reconciled } from './follower.ts';
+import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 
 /**
  * The pause between two searches for untranslated conntrack entries: `perEntry` for each entry of the table, and at
@@ -32,7 +32,7 @@ export class UntranslatedFlows implements Follower {
     this.#clock = clock;
   }
 
-  follow({ plan, host: { packetRules } }: Reconciled): FollowerReport {
+  follow({ plan, host: { packetRules } }: AppliedReconcile): FollowerReport {
     this.#isNeeded ||= plan.changes.some(mayAddSourceNat);
     if (packetRules === undefined || !hasTrait(packetRules, 'sourceNat')) this.#failure = undefined;
     else if (this.#isNeeded && this.#clock.monotonicMs() >= this.#earliestMs) void this.#search(packetRules);

@@ -5,10 +5,10 @@ import { maxEditMs, type Change, type DesiredState } from '#plan';
 
 /**
  * Keeps a VIP that directors share by VRRP for a moment after its last service has gone, in case another service takes
- * it over. Getting it back would take seconds and a new VRRP election. Clients are refused meanwhile, so an address
- * that has left all pools is released at once.
+ * it over. Getting a released VIP back would take seconds and a new VRRP election. While a VIP is kept, its clients are
+ * refused. So an address that has left all pools, which no service can take over, is released at once.
  */
-export class VipReleases {
+export class DelayedVipReleases {
   readonly #isShared: (vip: IpAddress) => boolean;
   readonly #dueMs = new Map<IpAddress, number>();
   #lastVips: DesiredState['acceptedServices']['vips'] | undefined;
@@ -18,7 +18,7 @@ export class VipReleases {
   }
 
   /** Leaves out the releases that are not due yet. */
-  select(
+  withoutDelayedReleases(
     changes: readonly Change[],
     { acceptedServices: { vips } }: DesiredState,
     pools: readonly AddressPoolResource[],

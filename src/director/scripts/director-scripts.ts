@@ -3,7 +3,12 @@ import type { Reason } from '#base';
 import type { DesiredState, HealthMemory } from '#plan';
 import { findScriptProblem } from '#runtime';
 import type { ProblemStatus } from '../source/desired-source.ts';
-import { describeInstance, listInstances, listServices, type VrrpView } from './hook-events.ts';
+import {
+  toInstanceSubject,
+  listInstanceSubjects,
+  listServiceSubjects,
+  type VrrpView,
+} from './hook-events.ts';
 import { HookRunner, type HookRun } from './hook-runner.ts';
 import { HookStates } from './hook-states.ts';
 import type { ScriptMemory } from './script-memory.ts';
@@ -26,7 +31,7 @@ interface DirectorScriptsOptions extends TrackingOptions {
 /**
  * How often the files of the scripts are checked for problems, for the status. They are also checked before each run.
  */
-const examineMs = 10_000;
+const fileCheckIntervalMs = 10_000;
 /**
  * The limit on failed hooks in the status. One broken hook may fail for thousands of servers, and the log has them all.
  */
@@ -46,9 +51,9 @@ export class DirectorScripts {
   readonly #instanceHooks: HookStates;
   readonly #serviceHooks: HookStates;
   /** The last known state of each VRRP instance, by virtual router ID. */
-  readonly #groups = new Map<number, VrrpView['groups'][number]>();
+  readonly #lastInstanceStates = new Map<number, VrrpView['groups'][number]>();
   #lastCompared: { readonly declared: DesiredState; readonly health: HealthMemory } | undefined;
-  #examinedMs = Number.NEGATIVE_INFINITY;
+  #filesCheckedMs = Number.NEGATIVE_INFINITY;
   #scriptProblems: readonly ProblemStatus[] = [];
   #problems: readonly ProblemStatus[] = [];
 
@@ -74,15 +79,18 @@ export class DirectorScripts {
     for (const tracked of this.#tracked) tracked.run();
   }
 
-  /** The tracked scripts that fail or have no result yet, except those that only change the configured priority. */
-  get failing(): readonly TrackedScriptSpec[] {
+  /**
+   * The tracked scripts that fail or have no result yet. Scripts with a `weight` are left out, because they only change
+   * the configured priority.
+   */
+  get failingScripts(): readonly TrackedScriptSpec[] {
     return this.#tracked.flatMap(({ spec, fault, isUntested }) =>
       !spec.weight && (isUntested || fault !== undefined) ? spec : [],
     );
   }
 
   /** The tracked scripts whose weight is added to the configured priority now. */
-  get adjustingPriority(): readonly TrackedScriptSpec[] {
+  get scriptsAdjustingPriority(): readonly TrackedScriptSpec[] {
     return this.#tracked.flatMap(({ spec, fault, isUntested }) =>
       !isUntested && Math.sign(spec.weight ?? 0) === (fault === undefined ? 1 : -1) ? spec : [],
     );
@@ -95,18 +103,20 @@ export class DirectorScripts {
   /** Starts the hooks for what has changed. Call it once the kernel has the change. */
   observe(declared: DesiredState, health: HealthMemory, vrrp: VrrpView | undefined): void {
     const { routing } = this.#options;
-    for (const group of vrrp?.groups ?? []) this.#groups.set(group.virtualRouterId, group);
+    for (const group of vrrp?.groups ?? []) this.#lastInstanceStates.set(group.virtualRouterId, group);
     // Hooks wait until the routes are in place, because they may need them. While keepalived restarts, an instance
     // keeps its last state, so no hook runs twice.
     if (routing?.reconcile() !== false && vrrp !== undefined) {
       const untested = this.#tracked.flatMap(({ spec, isUntested }) => (isUntested ? spec : []));
-      this.#runner.add(this.#instanceHooks.update(listInstances(vrrp, { failing: this.failing, untested })));
+      this.#runner.add(
+        this.#instanceHooks.update(listInstanceSubjects(vrrp, { failing: this.failingScripts, untested })),
+      );
     }
     if (
       this.#hasHooks &&
       (this.#lastCompared?.declared !== declared || this.#lastCompared.health !== health)
     ) {
-      const subjects = [...listServices(declared, health)];
+      const subjects = [...listServiceSubjects(declared, health)];
       this.#serviceHooks.keepOnly(subjects);
       this.#runner.add(this.#serviceHooks.update(subjects));
       this.#lastCompared = { declared, health };
@@ -127,21 +137,21 @@ export class DirectorScripts {
     for (const tracked of this.#tracked) tracked.close();
     await Promise.all([this.#runner.close(), this.#options.routing?.close()]);
     const { handledEvents } = this.#instanceHooks;
-    const runs = Array.from(this.#groups.values(), (group) => describeInstance(group, 'Stop'))
+    const runs = Array.from(this.#lastInstanceStates.values(), (group) => toInstanceSubject(group, 'Stop'))
       .filter(({ name }) => name in handledEvents)
       .flatMap((subject) => this.#instanceHooks.listRuns(subject));
     if (runs.length > 0) await this.#options.onStop(runs);
   }
 
   #saveMemory(): void {
-    const results = Object.fromEntries(this.#tracked.flatMap((tracked) => tracked.results));
+    const results = Object.fromEntries(this.#tracked.flatMap((tracked) => tracked.savedResults));
     this.#options.saveMemory({ instances: this.#instanceHooks.handledEvents, results });
   }
 
   #listScriptProblems(): readonly ProblemStatus[] {
     const { clock, logger } = this.#options;
-    if (clock.monotonicMs() - this.#examinedMs < examineMs) return this.#scriptProblems;
-    this.#examinedMs = clock.monotonicMs();
+    if (clock.monotonicMs() - this.#filesCheckedMs < fileCheckIntervalMs) return this.#scriptProblems;
+    this.#filesCheckedMs = clock.monotonicMs();
     const known = new Set(this.#scriptProblems.map(({ message }) => message));
     this.#scriptProblems = [...this.#scripts.values()].flatMap((script) => {
       const why = findScriptProblem(script);

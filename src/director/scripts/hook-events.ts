@@ -6,7 +6,10 @@ import { vipsByMark, type DesiredState, type HealthMemory } from '#plan';
 export interface HookSubject extends Pick<HookSpec, 'port' | 'protocol' | 'rip' | 'ripPort'> {
   readonly name: string;
   readonly event: HookEvent;
-  /** Whether its first state is an event too. A script that sets up the host needs that after a boot. */
+  /**
+   * Whether hooks also run for the subject's first state, and not only for later changes. A script that sets up the
+   * host needs that after a boot.
+   */
   readonly runsAtStart: boolean;
   readonly vips: readonly IpAddress[];
   /** The VirtualService, as `namespace/name`. */
@@ -33,21 +36,21 @@ export interface VrrpView {
  * Backup may stop the service of a director that is about to be master. `failing` and `untested` are the tracked
  * scripts that fail, and those without a result yet.
  */
-export function listInstances(
+export function listInstanceSubjects(
   { groups, isDecided, deadVrrpDevice }: VrrpView,
   { failing, untested }: Readonly<Record<'failing' | 'untested', readonly Pick<HookSpec, 'vip'>[]>>,
 ): readonly HookSubject[] {
   return groups.flatMap((group) => {
     const affects = ({ vip }: Pick<HookSpec, 'vip'>): boolean =>
       vip === undefined || group.vips.includes(vip);
-    if (group.isMaster) return describeInstance(group, 'Master');
-    if (deadVrrpDevice !== undefined) return describeInstance(group, 'Fault');
+    if (group.isMaster) return toInstanceSubject(group, 'Master');
+    if (deadVrrpDevice !== undefined) return toInstanceSubject(group, 'Fault');
     if (!isDecided || untested.some(affects)) return [];
-    return describeInstance(group, failing.some(affects) ? 'Fault' : 'Backup');
+    return toInstanceSubject(group, failing.some(affects) ? 'Fault' : 'Backup');
   });
 }
 
-export function describeInstance(
+export function toInstanceSubject(
   { virtualRouterId, vips }: VrrpView['groups'][number],
   event: HookEvent,
 ): HookSubject {
@@ -55,7 +58,7 @@ export function describeInstance(
 }
 
 /** Lists the quorum of each virtual service, and its checked real servers. */
-export function* listServices(declared: DesiredState, health: HealthMemory): Generator<HookSubject> {
+export function* listServiceSubjects(declared: DesiredState, health: HealthMemory): Generator<HookSubject> {
   const vipsOfMark = vipsByMark(declared.allocations.marks);
   for (const [name, { key, owner, realServers, isForProbes }] of declared.services) {
     if (isForProbes === true) continue;
@@ -93,7 +96,7 @@ export function isHookFor(hook: HookSpec, subject: HookSubject): boolean {
  * Returns the environment of a hook. Every variable is set, if only to an empty string, so that a script's arguments
  * keep their positions when they contain one.
  */
-export function listVariables(subject: HookSubject): Readonly<Record<string, string>> {
+export function buildHookEnvironment(subject: HookSubject): Readonly<Record<string, string>> {
   const { event, vips, port = '', protocol = '', service = '', rip = '', ripPort = '' } = subject;
   return {
     LVS_EVENT: event,

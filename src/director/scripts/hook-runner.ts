@@ -36,9 +36,9 @@ const maxWaiting = 4096;
 const maxBlockingMs = 60_000;
 const maxBlockingOnStopMs = 2000;
 /** How often waiting hooks are tried again. */
-const wakeMs = 500;
+const retryIntervalMs = 500;
 /** How long `close` waits for the remaining hooks. */
-const stopMs = 5000;
+const closeTimeoutMs = 5000;
 
 /** @param failure the rest of a sentence about the script, or undefined after a success */
 type OnEnd = (run: HookRun, failure: string | undefined) => void;
@@ -70,7 +70,7 @@ export class HookRunner {
     for (const run of all.slice(0, -maxWaiting))
       this.#report(run, 'was dropped, because too many hooks wait');
     this.#waiting = all.slice(-maxWaiting);
-    this.#advance();
+    this.#startWaitingHooks();
   }
 
   /** Gives the remaining hooks a few seconds, and then kills them. */
@@ -80,7 +80,7 @@ export class HookRunner {
       let cancel = (): void => {};
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
-        cancel = this.#options.timers.after(stopMs, resolve);
+        cancel = this.#options.timers.after(closeTimeoutMs, resolve);
       });
       cancel();
     }
@@ -90,7 +90,7 @@ export class HookRunner {
     this.#log.flush();
   }
 
-  #advance(): void {
+  #startWaitingHooks(): void {
     const { clock, timers } = this.#options;
     const nowMs = clock.monotonicMs();
     const blocking = [...this.#running].filter(({ startedMs }) => nowMs - startedMs < this.#maxBlockingMs);
@@ -103,7 +103,8 @@ export class HookRunner {
       return mustWait;
     });
     this.#cancelWake();
-    if (this.#waiting.length > 0) this.#cancelWake = timers.after(wakeMs, () => this.#advance());
+    if (this.#waiting.length > 0)
+      this.#cancelWake = timers.after(retryIntervalMs, () => this.#startWaitingHooks());
     else if (this.#running.size === 0) this.#onIdle();
   }
 
@@ -126,7 +127,7 @@ export class HookRunner {
       cancel();
       this.#running.delete(running);
       this.#report(run, whyKilled ?? describeFailure(result));
-      this.#advance();
+      this.#startWaitingHooks();
     });
     const kill = (why: string): void => {
       whyKilled ??= why;

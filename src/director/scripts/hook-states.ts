@@ -1,5 +1,5 @@
 import type { HookSpec, ScriptSpec } from '#api';
-import { isHookFor, listVariables, type HookSubject } from './hook-events.ts';
+import { isHookFor, buildHookEnvironment, type HookSubject } from './hook-events.ts';
 import type { HookRun } from './hook-runner.ts';
 import type { ScriptMemory } from './script-memory.ts';
 
@@ -8,7 +8,7 @@ interface SubjectState {
   /** The runs for its present event. */
   readonly runs: readonly HookRun[];
   /** The names of the scripts that have succeeded for this event. */
-  readonly done: string[];
+  readonly succeededScripts: string[];
 }
 
 /**
@@ -42,7 +42,8 @@ export class HookStates {
   get handledEvents(): ScriptMemory['instances'] {
     const present = Array.from(
       this.#states,
-      ([name, { subject, done }]) => [name, { event: subject.event, done }] as const,
+      ([name, { subject, succeededScripts }]) =>
+        [name, { event: subject.event, done: succeededScripts }] as const,
     );
     return { ...this.#savedStates, ...Object.fromEntries(present) };
   }
@@ -57,11 +58,12 @@ export class HookStates {
         return [];
       }
       const savedState = before === undefined ? this.#savedStates[name] : undefined;
-      const done = savedState?.event === event ? [...savedState.done] : [];
-      // The first state of a subject runs its hooks only with `runsAtStart`. Every later change does.
+      const succeededScripts = savedState?.event === event ? [...savedState.done] : [];
+      // The first event that this process sees of a subject runs its hooks only with `runsAtStart`. Every later change
+      // runs them.
       const due = before !== undefined || runsAtStart ? this.listRuns(subject) : [];
-      const runs = due.filter(({ script }) => !done.includes(script.name));
-      this.#states.set(name, { subject, runs, done });
+      const runs = due.filter(({ script }) => !succeededScripts.includes(script.name));
+      this.#states.set(name, { subject, runs, succeededScripts });
       this.#failures.delete(name);
       return runs;
     });
@@ -79,7 +81,7 @@ export class HookStates {
     const state = this.#states.get(run.subject);
     if (state?.runs.includes(run) !== true) return;
     const { name, event } = state.subject;
-    if (failure === undefined) state.done.push(run.script.name);
+    if (failure === undefined) state.succeededScripts.push(run.script.name);
     else this.#failures.set(name, `The hook ${run.script.name} for ${event} of ${name} ${failure}.`);
   }
 
@@ -88,7 +90,7 @@ export class HookStates {
       const script = isHookFor(hook, subject) ? this.#scripts.get(hook.script) : undefined;
       return script === undefined
         ? []
-        : { hook, script, subject: subject.name, variables: listVariables(subject) };
+        : { hook, script, subject: subject.name, variables: buildHookEnvironment(subject) };
     });
   }
 }

@@ -19,19 +19,19 @@ const protocol = '18';
 /**
  * Returns the interface of each of this host's addresses that is announced to neighbours, which excludes `lo` and
  * `lvs0`.
- * @param before the last result. While keepalived restarts, the director parks a VIP on `lo` (`withdrawnVipLoopback`),
- * and the VIP then keeps its earlier interface in the result.
+ * @param previousDevices the last result. While keepalived restarts, the director parks a VIP on `lo`
+ * (`withdrawnVipLoopback`), and the VIP then keeps its earlier interface in the result.
  */
-export function locateAddresses(
+export function mapAddressesToDevices(
   addresses: readonly ObservedAddress[],
-  before: ReadonlyMap<IpAddress, string>,
+  previousDevices: ReadonlyMap<IpAddress, string>,
 ): ReadonlyMap<IpAddress, string> {
   const parkedVips = addresses.filter(
     (address) => address.device === withdrawnVipLoopback && isOwnAddress(address, false),
   );
   const parkedIps = new Set(parkedVips.map(({ ip }) => ip));
   return new Map([
-    ...[...before].filter(([ip]) => parkedIps.has(ip)),
+    ...[...previousDevices].filter(([ip]) => parkedIps.has(ip)),
     ...addresses
       .filter(({ device }) => isAnnouncingDevice(device))
       .map(({ ip, device }) => [ip, device] as const),
@@ -41,7 +41,7 @@ export function locateAddresses(
 /**
  * Lists the routes and rules that this host should have for the VIPs that it holds. Routes to subnets come first,
  * because the gateways of other routes are in them.
- * @param devices the result of `locateAddresses`
+ * @param devices the result of `mapAddressesToDevices`
  */
 export function computeRoutingEntries(
   specs: readonly VirtualRoutingSpec[],

@@ -23,7 +23,7 @@ const pollMs = 250;
  * How long to wait for the next director. Another director takes the VIPs after 15 s, and should find the application
  * stopped.
  */
-const restartMs = 12_000;
+const restartWaitMs = 12_000;
 /** `cleanup` holds the director's lock for less than this, so whoever holds it longer is a director. */
 const cleanUpMs = 15_000;
 
@@ -45,7 +45,7 @@ export async function awaitRestart(
 ): Promise<void> {
   const { clock, timers, logger } = options;
   const file = new ScriptMemoryFile(hooks.stateDirectory, logger);
-  const dueMs = clock.monotonicMs() + restartMs;
+  const dueMs = clock.monotonicMs() + restartWaitMs;
   do {
     await new Promise<void>((resolve) => void timers.after(pollMs, resolve));
     // A new director writes its own pid into the file, and a cleanup deletes the file.

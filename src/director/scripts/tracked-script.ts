@@ -25,7 +25,7 @@ export class TrackedScript {
   readonly #options: TrackingOptions;
   /** Undefined until the first result, which needs no threshold. */
   #isPassing: boolean | undefined;
-  #cause = '';
+  #resultText = '';
   /** The number of results in a row that differ from the present state. */
   #oppositeResults = 0;
   #cancel = (): void => {};
@@ -40,11 +40,11 @@ export class TrackedScript {
     const wasFit = (savedResult === null) !== spec.reverse;
     if (savedResult === undefined) {
       if (spec.initiallyFailed === true && !hadVipsAtStart)
-        [this.#isPassing, this.#cause] = [false, 'has not passed yet'];
+        [this.#isPassing, this.#resultText] = [false, 'has not passed yet'];
       // A saved result is reused if the host holds VIPs, or if it was a fault. A saved success must not win VIPs for a
       // host that has none.
     } else if (hadVipsAtStart || !wasFit)
-      [this.#isPassing, this.#cause] = [savedResult === null, savedResult ?? 'passed'];
+      [this.#isPassing, this.#resultText] = [savedResult === null, savedResult ?? 'passed'];
   }
 
   /** Whether the director has to wait for the first result before it competes for VIPs. */
@@ -56,13 +56,15 @@ export class TrackedScript {
    * Its entry for `ScriptMemory.results`, once it has a result: the script's name, and how it has failed or null if it
    * passes.
    */
-  get results(): readonly (readonly [string, string | null])[] {
-    return this.#isPassing === undefined ? [] : [[this.spec.script, this.#isPassing ? null : this.#cause]];
+  get savedResults(): readonly (readonly [string, string | null])[] {
+    return this.#isPassing === undefined
+      ? []
+      : [[this.spec.script, this.#isPassing ? null : this.#resultText]];
   }
 
   /** Why the priority is lowered, as the rest of a sentence about the script; undefined if it is not. */
   get fault(): string | undefined {
-    return this.#isPassing === this.spec.reverse ? this.#cause : undefined;
+    return this.#isPassing === this.spec.reverse ? this.#resultText : undefined;
   }
 
   close(): void {
@@ -73,18 +75,19 @@ export class TrackedScript {
     const { clock, timers, start = startScript } = this.#options;
     const { intervalSeconds, timeoutSeconds } = this.spec;
     const dueMs = clock.monotonicMs() + intervalSeconds * 1000;
+    // A run is `late` once it has timed out and been counted as a failure.
     let state: 'running' | 'late' | 'closed' = 'running';
     const kill = start(this.#script, {}, (result: ScriptResult) => {
       if (state === 'closed') return;
       cancelTimeout();
-      if (state === 'running') this.#count(describeFailure(result));
+      if (state === 'running') this.#recordResult(describeFailure(result));
       this.#cancel = timers.after(Math.max(0, dueMs - clock.monotonicMs()), () => this.run());
     });
     // A process that waits for a dead disk does not exit when it is killed, so the failure counts now.
     const cancelTimeout = timers.after(timeoutSeconds * 1000, () => {
       state = 'late';
       kill();
-      this.#count(`was killed after ${timeoutSeconds} s`);
+      this.#recordResult(`was killed after ${timeoutSeconds} s`);
     });
     this.#cancel = () => {
       state = 'closed';
@@ -93,13 +96,13 @@ export class TrackedScript {
     };
   }
 
-  #count(failure: string | undefined): void {
+  #recordResult(failure: string | undefined): void {
     const isPassing = failure === undefined;
     this.#oppositeResults = isPassing === this.#isPassing ? 0 : this.#oppositeResults + 1;
     const threshold = isPassing ? this.spec.successThreshold : this.spec.failureThreshold;
     if (this.#oppositeResults < (this.#isPassing === undefined ? 1 : threshold)) return;
     const before = this.fault;
-    [this.#isPassing, this.#cause, this.#oppositeResults] = [isPassing, failure ?? 'passed', 0];
+    [this.#isPassing, this.#resultText, this.#oppositeResults] = [isPassing, failure ?? 'passed', 0];
     this.#options.onChange();
     if (this.fault === before) return;
     const { logger } = this.#options;

@@ -8,7 +8,7 @@ import type { ScriptOptions } from './hook-runner.ts';
 import {
   computeRoutingEntries,
   listIpArguments,
-  locateAddresses,
+  mapAddressesToDevices,
   type RoutingEntry,
 } from './routing-entries.ts';
 
@@ -31,7 +31,7 @@ const minPauseMs = 1000;
 const maxPauseMs = 30_000;
 
 /** Returns the routes and rules that an earlier process has added. */
-export function readRouting(
+export function readSavedRouting(
   { stateDirectory, logger }: RoutingFileOptions,
   renamesUnreadable: boolean,
 ): readonly RoutingEntry[] {
@@ -46,7 +46,7 @@ export function readRouting(
  * address or link.
  */
 export function removeRouting(options: RoutingFileOptions): void {
-  const entries = readRouting(options, true);
+  const entries = readSavedRouting(options, true);
   for (const entry of entries.toReversed()) runCommand('ip', listIpArguments('del', entry));
   if (entries.length > 0) rmSync(join(options.stateDirectory, routingFile), { force: true });
 }
@@ -65,7 +65,7 @@ export class VirtualRouting {
    * The interface of each address. It is read before the first reconcile, because that may remove an address from its
    * link.
    */
-  #devices: ReadonlyMap<IpAddress, string> = locateAddresses(this.#watch.readAddresses(), new Map());
+  #devices: ReadonlyMap<IpAddress, string> = mapAddressesToDevices(this.#watch.readAddresses(), new Map());
   #desired: readonly RoutingEntry[] = [];
   #applied: readonly RoutingEntry[];
   #failures: ReadonlyMap<RoutingEntry, string> = new Map();
@@ -73,9 +73,9 @@ export class VirtualRouting {
   #mayHaveDrifted = true;
   #appliedAtMs = Number.NEGATIVE_INFINITY;
   #pauseMs = minPauseMs;
-  #cancel = (): void => {};
+  #cancelPoll = (): void => {};
   /** The entries whose removal has failed. */
-  #leftovers: readonly RoutingEntry[] = [];
+  #unremovedEntries: readonly RoutingEntry[] = [];
 
   /**
    * @param onChange called when routes or rules have been added or removed for a change of the addresses, or `failures`
@@ -89,7 +89,7 @@ export class VirtualRouting {
     this.#specs = specs;
     this.#options = options;
     this.#onChange = onChange;
-    this.#applied = readRouting(options, true);
+    this.#applied = readSavedRouting(options, true);
   }
 
   /** A sentence for each entry that could not be added or removed. */
@@ -98,7 +98,7 @@ export class VirtualRouting {
   }
 
   start(): void {
-    this.#cancel = this.#options.timers.after(pollMs, () => this.start());
+    this.#cancelPoll = this.#options.timers.after(pollMs, () => this.start());
     this.reconcile();
   }
 
@@ -120,7 +120,7 @@ export class VirtualRouting {
 
   /** Stops polling. The routes and rules stay in the kernel, as the VIPs do. */
   async close(): Promise<void> {
-    this.#cancel();
+    this.#cancelPoll();
     await this.#applying;
     this.#watch.close();
   }
@@ -133,7 +133,7 @@ export class VirtualRouting {
       // IPv4 routes leave with their address or link, and without an event of their own.
       this.#mayHaveDrifted = true;
       this.#addresses = addresses;
-      this.#devices = locateAddresses(addresses, this.#devices);
+      this.#devices = mapAddressesToDevices(addresses, this.#devices);
       this.#desired = computeRoutingEntries(this.#specs, this.#devices, addresses);
     } catch (error) {
       // The reconcile loop reads them too, and reports an error that lasts.
@@ -144,12 +144,12 @@ export class VirtualRouting {
   async #apply(desired: readonly RoutingEntry[], isRepair: boolean): Promise<void> {
     const { clock, logger } = this.#options;
     this.#mayHaveDrifted = false;
-    const hadLeftovers = this.#leftovers.length > 0;
+    const hadUnremovedEntries = this.#unremovedEntries.length > 0;
     const failures = await removeEntries(
-      [...this.#leftovers, ...this.#applied].filter((entry) => !desired.includes(entry)),
+      [...this.#unremovedEntries, ...this.#applied].filter((entry) => !desired.includes(entry)),
     );
-    this.#leftovers = [...failures.keys()];
-    if (!isRepair || hadLeftovers) this.#save([...this.#leftovers, ...desired]);
+    this.#unremovedEntries = [...failures.keys()];
+    if (!isRepair || hadUnremovedEntries) this.#save([...this.#unremovedEntries, ...desired]);
     this.#mayHaveDrifted ||= failures.size > 0;
     const added: RoutingEntry[] = [];
     for (const entry of desired) {
@@ -174,7 +174,10 @@ export class VirtualRouting {
   }
 }
 
-/** @returns a sentence for each entry that may still exist. Other errors mean that it has gone, or never was valid. */
+/**
+ * Deletes routes and rules. An error other than those matched below means that the entry has gone, or never was valid.
+ * @returns a sentence for each entry that may still exist
+ */
 async function removeEntries(entries: readonly RoutingEntry[]): Promise<Map<RoutingEntry, string>> {
   const failures = new Map<RoutingEntry, string>();
   for (const entry of entries.toReversed()) {

@@ -1,7 +1,7 @@
 import { formatTime, unreachable, type Logger, type Reason } from '#base';
 import { bgpPeerType, serviceCidrType } from '#cluster';
 import type { ReflectorHealth, ResourceType } from '#kube';
-import type { DesiredView } from './desired-source.ts';
+import type { SourceSnapshot } from './desired-source.ts';
 
 /** The state of the watch of one Kubernetes kind. */
 export interface KindHealth {
@@ -20,7 +20,7 @@ export interface ClusterHealthInput {
 }
 
 /** Returns the condition that tells whether the director can watch the cluster, with advice if it cannot. */
-export function conditionOfCluster(input: ClusterHealthInput): DesiredView['condition'] {
+export function conditionOfCluster(input: ClusterHealthInput): SourceSnapshot['condition'] {
   const type = 'ApiServerReachable';
   const broken = input.kinds.flatMap((kind) => (isBroken(kind, input) ? [kind] : []));
   const [first] = broken;
@@ -28,7 +28,7 @@ export function conditionOfCluster(input: ClusterHealthInput): DesiredView['cond
     const { code, error, sinceMs } = first.health;
     const since = formatTime(input.wallMs - Math.max(0, input.nowMs - sinceMs));
     const kinds = broken.map((kind) => kind.type.plural).join(', ');
-    const consequence = input.kinds.every(isRead)
+    const consequence = input.kinds.every(isReadOrAbsent)
       ? 'It serves the last known state'
       : 'It serves the last good state and removes nothing';
     const { reason, advice } = adviseOn(code, first.type);
@@ -40,7 +40,7 @@ export function conditionOfCluster(input: ClusterHealthInput): DesiredView['cond
         `The director cannot watch these kinds since ${since}: ${kinds} (${error.slice(0, 500)}). ${consequence}. ${advice}`.trimEnd(),
     };
   }
-  const missing = input.kinds.filter((kind) => !isRead(kind)).map((kind) => kind.type.plural);
+  const missing = input.kinds.filter((kind) => !isReadOrAbsent(kind)).map((kind) => kind.type.plural);
   if (missing.length > 0) {
     const message = `The director has not read these kinds yet: ${missing.join(', ')}. It serves the last good state and removes nothing.`;
     return { type, status: 'False', reason: 'Starting', message };
@@ -54,7 +54,7 @@ export function conditionOfCluster(input: ClusterHealthInput): DesiredView['cond
 }
 
 /** Whether a kind was read, or does not exist on this API server. */
-export function isRead(kind: KindHealth): boolean {
+export function isReadOrAbsent(kind: KindHealth): boolean {
   return kind.isSynced || isOptionalAndMissing(kind);
 }
 

@@ -66,7 +66,10 @@ export interface ClusterKindsOptions {
 /** Creates the watches. Each begins when its `start` is called. */
 export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
   const { lastGood } = options;
-  /** Returns the stored record if the new one is equal. Many writes change nothing that a director reads. */
+  /**
+   * Watches one kind. The store keeps its old record if the new one is equal, because many writes change nothing that a
+   * director reads.
+   */
   const watch = <T>(
     type: ResourceType,
     parse: (object: KubeObject) => Json<T>,
@@ -114,7 +117,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
     addressPools: watchCustomResource(addressPoolType, parserOf('AddressPool'), resources.addressPools),
     bgpPeers: watchCustomResource(bgpPeerType, parserOf('BGPPeer'), resources.bgpPeers),
     virtualAddresses: watch<VirtualAddressResource>(virtualAddressType, (object) =>
-      withoutServed(dropUnusedFields(parserOf('VirtualAddress')(object))),
+      withoutServedFlag(dropUnusedFields(parserOf('VirtualAddress')(object))),
     ),
     namespaces: watch(namespaceType, parseNamespace),
     nodes: watch(nodeType, parseNode),
@@ -167,10 +170,11 @@ function dropUnusedFields<T extends CustomResourceFields>(resource: T): T {
 }
 
 /**
- * Drops `served`, which only the controller needs when it allocates from pools. The controller sets it on every address
- * after a director first starts, and each changed object would make the director validate all VirtualServices again.
+ * Drops the flag `served` from the VirtualServices that hold an address. Only the controller needs it, when it
+ * allocates from pools. The controller sets it on every address after a director first starts, and each changed object
+ * would make the director validate all VirtualServices again.
  */
-function withoutServed(resource: VirtualAddressResource): VirtualAddressResource {
+function withoutServedFlag(resource: VirtualAddressResource): VirtualAddressResource {
   const holders = resource.spec.holders.map(({ served: _unused, ...holder }) => holder);
   return { ...resource, spec: { ...resource.spec, holders } };
 }

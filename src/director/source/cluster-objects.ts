@@ -48,7 +48,7 @@ export class ClusterObjects {
   }
 
   /** Records that an object of a watched kind has changed, for the next `update`. */
-  note(kind: WatchedKind<unknown>, key: string): void {
+  noteChange(kind: WatchedKind<unknown>, key: string): void {
     this.#changed.get(kind)?.add(key);
   }
 

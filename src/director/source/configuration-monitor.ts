@@ -18,8 +18,11 @@ const intervalMs = 5000;
 /** Warns when the configuration file no longer says what the director uses, because only a start reads it. */
 export class ConfigurationMonitor {
   readonly #options: ConfigurationMonitorOptions;
-  /** Null until the first comparison, because the file may have changed since the director read it. */
-  #text: string | undefined | null = null;
+  /**
+   * The file's text at the last check, or undefined if it was unreadable. Null until the first check, because the file
+   * may have changed since the director read it.
+   */
+  #lastText: string | undefined | null = null;
   #problems: readonly ProblemStatus[] = [];
   #cancel: () => void;
 
@@ -37,8 +40,8 @@ export class ConfigurationMonitor {
     this.#cancel();
     this.#cancel = timers.after(intervalMs, () => this.check());
     const text = readText(file);
-    if (text === this.#text) return;
-    this.#text = text;
+    if (text === this.#lastText) return;
+    this.#lastText = text;
     const problem = this.#compare();
     const problems: readonly ProblemStatus[] =
       problem === undefined ? [] : [{ where: file, object: undefined, severity: 'warning', ...problem }];
@@ -55,10 +58,10 @@ export class ConfigurationMonitor {
   #compare(): Pick<ProblemStatus, 'reason' | 'message'> | undefined {
     const { file, configuration } = this.#options;
     try {
-      const used = new Map<string, unknown>(Object.entries(configuration));
-      const written = new Map<string, unknown>(Object.entries(readDirectorConfiguration(file)));
-      const changed = [...new Set([...used.keys(), ...written.keys()])].filter(
-        (name) => !isEqualJson(used.get(name), written.get(name)),
+      const usedSettings = new Map<string, unknown>(Object.entries(configuration));
+      const fileSettings = new Map<string, unknown>(Object.entries(readDirectorConfiguration(file)));
+      const changed = [...new Set([...usedSettings.keys(), ...fileSettings.keys()])].filter(
+        (name) => !isEqualJson(usedSettings.get(name), fileSettings.get(name)),
       );
       if (changed.length === 0) return undefined;
       const message = `The edit of ${changed.join(', ')} takes effect only when the director restarts.`;

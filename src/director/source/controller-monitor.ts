@@ -29,7 +29,7 @@ export class ControllerMonitor {
   }
 
   /** Must be called with every version of a VirtualService that the API server sends. */
-  note({ metadata, status }: Pick<KubeObject, 'metadata'> & { readonly status?: unknown }): void {
+  recordVersion({ metadata, status }: Pick<KubeObject, 'metadata'> & { readonly status?: unknown }): void {
     const key = objectKey(metadata);
     const { observedGeneration, addresses } = (status ?? {}) as Readonly<Record<string, unknown>>;
     // Earlier versions of the controller did not write the generation.

@@ -1,20 +1,20 @@
 import type { ObjectRef, UndatedCondition } from '#api';
 import type { Problem } from '#base';
 import type { ClusterFacts, KeyedResources, Resources } from '#plan';
-import type { OwnDirector } from '../state/maintenance.ts';
+import type { OwnDirectorSpec } from '../state/maintenance.ts';
 
 /**
  * The source of a director's objects: a folder of manifests, or a cluster. `isComplete` is false until every kind has
  * been read once. An object that becomes unreadable keeps its last good version.
  */
 export interface DesiredSource {
-  /** The newest view. It is the same object until something changes, so callers can compare by identity. */
-  current(): DesiredView;
+  /** The newest snapshot. It is the same object until something changes, so callers can compare by identity. */
+  current(): SourceSnapshot;
   /**
-   * The maintenance that a command has requested of this standalone director. In a cluster, the view has the Director
-   * object instead.
+   * The maintenance that a command has requested of this standalone director. In a cluster, the snapshot has the
+   * Director object instead.
    */
-  readonly ownDirector?: OwnDirector | undefined;
+  readonly ownDirector?: OwnDirectorSpec | undefined;
   /** Where a field of an object is written, as `FILE:LINE`; undefined in a cluster. */
   locate(object: ObjectRef, path: readonly (string | number)[]): string | undefined;
   /** The file that contains an object; undefined in a cluster. */
@@ -23,7 +23,7 @@ export interface DesiredSource {
 }
 
 /** The objects that a source supplies at one moment, with their problems. */
-export interface DesiredView {
+export interface SourceSnapshot {
   readonly resources: Resources;
   /** The same objects by key. @default the keys are found by comparing the lists with the last ones */
   readonly objects?: KeyedResources;
@@ -39,18 +39,20 @@ export interface DesiredView {
    */
   readonly heldRemovals: number;
   /** Undefined when the objects come from manifests. */
-  readonly cluster: ClusterView | undefined;
+  readonly cluster: ClusterSourceState | undefined;
 }
 
-/** The parts of a view that exist only in a cluster. */
-export interface ClusterView {
+/** The parts of a source's snapshot that exist only in a cluster. */
+export interface ClusterSourceState {
   readonly facts: ClusterFacts;
   readonly versions: ObservedVersions;
   /** This node's Director object, or undefined if it has not been read yet. */
-  readonly ownDirector: OwnDirector | undefined;
+  readonly ownDirector: OwnDirectorSpec | undefined;
 }
 
-/** For each kind the resource version up to which the view contains all changes; undefined before the first list. */
+/**
+ * For each kind the resource version up to which the snapshot contains all changes; undefined before the first list.
+ */
 export interface ObservedVersions {
   readonly virtualServices?: string | undefined;
   readonly realServers?: string | undefined;

@@ -11,11 +11,11 @@ import {
 } from '#base';
 import { computeClusterFacts, type WatchedKind } from '#cluster';
 import type { ClusterFacts, NamespaceLabels, Resources } from '#plan';
-import { conditionOfCluster, isRead, type KindHealth } from './cluster-health.ts';
+import { conditionOfCluster, isReadOrAbsent, type KindHealth } from './cluster-health.ts';
 import type { ControllerMonitor } from './controller-monitor.ts';
 import { clusterKindList, type ClusterKinds } from './cluster-kinds.ts';
-import type { DesiredSource, DesiredView, ProblemStatus } from './desired-source.ts';
-import type { OwnDirector } from '../state/maintenance.ts';
+import type { DesiredSource, SourceSnapshot, ProblemStatus } from './desired-source.ts';
+import type { OwnDirectorSpec } from '../state/maintenance.ts';
 import type { LastGood } from '../state/last-good.ts';
 import type { StoredDirector } from './own-director.ts';
 import type { StoreChange } from '#kube';
@@ -33,7 +33,7 @@ export interface KubeSourceOptions {
   readonly description: string;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Called when the view has changed. */
+  /** Called when the result of `current` has changed. */
   readonly onChange: () => void;
 }
 
@@ -54,28 +54,28 @@ const lastPools = cacheSlot<Resources['addressPools']>(isEqualJson);
 const lastBgpPeers = cacheSlot<NonNullable<Resources['bgpPeers']>>(isEqualJson);
 
 /**
- * Provides the objects of a cluster. Until every kind that the desired state depends on has been read once, it returns
- * the last good state as a whole, because a mix of old and new objects would be wrong. From then on, it returns the
- * objects in the stores, however stale they become.
+ * Provides the objects of a cluster, as a snapshot called the view. Until every kind that the desired state depends on
+ * has been read once, it returns the last good state as a whole, because a mix of old and new objects would be wrong.
+ * From then on, it returns the objects in the stores, however stale they become.
  */
 export class KubeSource implements DesiredSource {
   readonly #options: KubeSourceOptions;
   readonly #objects: ClusterObjects;
   readonly #caches = new Caches();
   readonly #subscriptions: readonly (() => void)[];
-  #serverAddresses: readonly IpAddress[] = [];
-  #facts: ClusterFacts;
-  #labels: NamespaceLabels;
-  #view: DesiredView;
+  #apiServerAddresses: readonly IpAddress[] = [];
+  #clusterFacts: ClusterFacts;
+  #namespaceLabels: NamespaceLabels;
+  #view: SourceSnapshot;
   /** The view that `onChange` was last called for. */
-  #lastPublished: DesiredView;
+  #lastPublished: SourceSnapshot;
   #readAt: string | undefined;
   #listCount = 0;
   #isStale = false;
   #areFactsStale = true;
   /** The callbacks that wait for the first complete view. */
   readonly #waiters = new Set<() => void>();
-  #burst: { readonly dueMs: number; readonly cancel: () => void } | undefined;
+  #publishTimer: { readonly dueMs: number; readonly cancel: () => void } | undefined;
   #cancelHealthTimer: (() => void) | undefined;
   #cancelControllerTimer: (() => void) | undefined;
 
@@ -83,25 +83,25 @@ export class KubeSource implements DesiredSource {
     this.#options = options;
     const { resources, cluster } = options.lastGood;
     this.#objects = new ClusterObjects(options.kinds, resources);
-    this.#facts = cluster ?? noFacts;
-    this.#labels = resources.namespaceLabels ?? new Map();
-    this.#view = this.#compute();
+    this.#clusterFacts = cluster ?? noFacts;
+    this.#namespaceLabels = resources.namespaceLabels ?? new Map();
+    this.#view = this.#computeView();
     this.#lastPublished = this.#view;
     const { nodes, namespaces, serviceCidrs, apiServerSlices } = options.kinds;
     // The kinds from which the cluster facts and the namespace labels are computed.
     const factKinds = new Set<unknown>([nodes, namespaces, serviceCidrs, apiServerSlices]);
     this.#subscriptions = [
       ...clusterKindList(options.kinds).map((kind) =>
-        kind.store.subscribe((change) => this.#note(change, kind, factKinds.has(kind))),
+        kind.store.subscribe((change) => this.#onStoreChange(change, kind, factKinds.has(kind))),
       ),
-      options.ownDirector.store.subscribe(() => this.#noteOwnDirector()),
+      options.ownDirector.store.subscribe(() => this.#onOwnDirectorChange()),
     ];
   }
 
-  current(): DesiredView {
+  current(): SourceSnapshot {
     if (!this.#isStale) return this.#view;
     this.#isStale = false;
-    const view = this.#compute();
+    const view = this.#computeView();
     if (!isSameView(this.#view, view)) this.#view = view;
     return this.#view;
   }
@@ -116,8 +116,8 @@ export class KubeSource implements DesiredSource {
   }
 
   /** Sets the address that this process uses for the API server. It is known once the credentials were read. */
-  setServerAddresses(addresses: readonly IpAddress[]): void {
-    this.#serverAddresses = addresses;
+  setApiServerAddresses(addresses: readonly IpAddress[]): void {
+    this.#apiServerAddresses = addresses;
     this.#areFactsStale = true;
     this.#markStale();
   }
@@ -125,7 +125,7 @@ export class KubeSource implements DesiredSource {
   /**
    * Must be called when the health of a watch has changed. A problem shows in the view once it has lasted a while.
    */
-  noteHealth(): void {
+  noteWatchHealth(): void {
     this.#markStale();
     this.#cancelHealthTimer?.();
     this.#cancelHealthTimer = this.#options.timers.after(reportAfterMs, () => this.#markStale());
@@ -147,12 +147,12 @@ export class KubeSource implements DesiredSource {
 
   close(): void {
     for (const unsubscribe of this.#subscriptions) unsubscribe();
-    this.#burst?.cancel();
+    this.#publishTimer?.cancel();
     this.#cancelHealthTimer?.();
     this.#cancelControllerTimer?.();
   }
 
-  #note(change: StoreChange<unknown>, kind: WatchedKind<unknown>, isFactKind: boolean): void {
+  #onStoreChange(change: StoreChange<unknown>, kind: WatchedKind<unknown>, isFactKind: boolean): void {
     // A VirtualAddress is not urgent, because the status that names the address follows at once and is what matters.
     const isVirtualAddress = kind === this.#options.kinds.virtualAddresses;
     const isUnchanged = change.kind === 'changed' && change.before === change.after;
@@ -163,19 +163,19 @@ export class KubeSource implements DesiredSource {
       this.#listCount++;
     }
     this.#areFactsStale ||= isFactKind;
-    if (!isUnchanged && change.kind !== 'listed') this.#objects.note(kind, change.key);
+    if (!isUnchanged && change.kind !== 'listed') this.#objects.noteChange(kind, change.key);
     this.#markStale(isUnchanged || isVirtualAddress ? minorEventDelayMs : burstMs);
   }
 
   /** Ignores most events of the Director object, which echo the director's own status writes. */
-  #noteOwnDirector(): void {
+  #onOwnDirectorChange(): void {
     const { cluster } = this.#view;
     if (cluster === undefined || !isEqualJson(cluster.ownDirector, this.#readOwnDirector()))
       this.#markStale();
   }
 
   /** Returns undefined if the Director object has not been read yet, or was never readable. */
-  #readOwnDirector(): OwnDirector | undefined {
+  #readOwnDirector(): OwnDirectorSpec | undefined {
     const { store } = this.#options.ownDirector;
     if (store.state.kind !== 'synced') return undefined;
     const [stored] = store.values();
@@ -186,20 +186,20 @@ export class KubeSource implements DesiredSource {
     const { clock, timers } = this.#options;
     this.#isStale = true;
     const dueMs = clock.monotonicMs() + delayMs;
-    if (this.#burst !== undefined && this.#burst.dueMs <= dueMs) return;
-    this.#burst?.cancel();
+    if (this.#publishTimer !== undefined && this.#publishTimer.dueMs <= dueMs) return;
+    this.#publishTimer?.cancel();
     const cancel = timers.after(delayMs, () => {
-      this.#burst = undefined;
+      this.#publishTimer = undefined;
       const view = this.current();
       if (view.isComplete) for (const end of this.#waiters) end();
       if (view === this.#lastPublished) return;
       this.#lastPublished = view;
       this.#options.onChange();
     });
-    this.#burst = { dueMs, cancel };
+    this.#publishTimer = { dueMs, cancel };
   }
 
-  #compute(): DesiredView {
+  #computeView(): SourceSnapshot {
     const { kinds, clock, description } = this.#options;
     const { virtualServices, realServers, realServerSlices, addressPools } = kinds;
     const watched = [virtualServices, realServers, realServerSlices, addressPools] as const;
@@ -207,7 +207,7 @@ export class KubeSource implements DesiredSource {
     if (this.#areFactsStale) this.#computeFacts();
     if (areStoresSynced) this.#objects.update();
     const health = this.#kindHealths();
-    const isComplete = health.every(isRead);
+    const isComplete = health.every(isReadOrAbsent);
     return {
       resources: this.#listResources(areStoresSynced),
       objects: this.#objects.current,
@@ -224,7 +224,7 @@ export class KubeSource implements DesiredSource {
       isComplete,
       heldRemovals: watched.reduce((sum, { store }) => sum + store.heldRemovals.size, 0),
       cluster: {
-        facts: this.#facts,
+        facts: this.#clusterFacts,
         versions: areStoresSynced
           ? {
               virtualServices: virtualServices.store.observedVersion,
@@ -242,7 +242,7 @@ export class KubeSource implements DesiredSource {
    * Reports in the condition that the controller has stopped responding, if it has. Without the API server, nothing is
    * known about the controller, so a condition that is not True stays unchanged.
    */
-  #conditionWithController(condition: DesiredView['condition']): DesiredView['condition'] {
+  #conditionWithController(condition: SourceSnapshot['condition']): SourceSnapshot['condition'] {
     const { controllerMonitor, kinds, timers } = this.#options;
     this.#cancelControllerTimer?.();
     this.#cancelControllerTimer = undefined;
@@ -264,7 +264,7 @@ export class KubeSource implements DesiredSource {
     return this.#caches.memo(listResources, this.#objects.current, {
       addressPools: this.#caches.keep(lastPools, list(kinds.addressPools, resources.addressPools)),
       bgpPeers: this.#caches.keep(lastBgpPeers, list(kinds.bgpPeers, resources.bgpPeers)),
-      namespaceLabels: areStoresSynced ? this.#labels : resources.namespaceLabels,
+      namespaceLabels: areStoresSynced ? this.#namespaceLabels : resources.namespaceLabels,
     });
   }
 
@@ -277,7 +277,7 @@ export class KubeSource implements DesiredSource {
       nodes: nodes.store.values(),
       serviceCidrs: serviceCidrs.store.values(),
       apiServerSlices: apiServerSlices.store.values(),
-      apiServerAddresses: this.#serverAddresses,
+      apiServerAddresses: this.#apiServerAddresses,
     });
     const facts: ClusterFacts = {
       nodeAddresses: isSynced(nodes) ? currentFacts.nodeAddresses : lastGoodFacts.nodeAddresses,
@@ -290,12 +290,12 @@ export class KubeSource implements DesiredSource {
         ? currentFacts.apiServerAddresses
         : [...new Set([...lastGoodFacts.apiServerAddresses, ...currentFacts.apiServerAddresses])],
     };
-    if (!isEqualJson(facts, this.#facts)) this.#facts = facts;
+    if (!isEqualJson(facts, this.#clusterFacts)) this.#clusterFacts = facts;
     if (!isSynced(namespaces)) return;
     const labels = new Map(
       [...namespaces.store.values()].map(({ name, labels: namespaceLabels }) => [name, namespaceLabels]),
     );
-    if (!isEqualJson([...labels], [...this.#labels])) this.#labels = labels;
+    if (!isEqualJson([...labels], [...this.#namespaceLabels])) this.#namespaceLabels = labels;
   }
 
   #kindHealths(): readonly KindHealth[] {
@@ -308,7 +308,7 @@ export class KubeSource implements DesiredSource {
   }
 }
 
-const noOwnDirector: OwnDirector = { generation: undefined, maintenance: undefined };
+const noOwnDirector: OwnDirectorSpec = { generation: undefined, maintenance: undefined };
 
 const noFacts: ClusterFacts = {
   nodeAddresses: [],
@@ -324,9 +324,9 @@ function isSynced({ store }: Pick<WatchedKind<unknown>, 'store'>): boolean {
   return store.state.kind === 'synced';
 }
 
-function isSameView(a: DesiredView, b: DesiredView): boolean {
+function isSameView(a: SourceSnapshot, b: SourceSnapshot): boolean {
   // The objects are too many to compare, and keep their identity while they are unchanged.
-  const withoutObjects = ({ resources: _lists, objects: _maps, ...small }: DesiredView) => small;
+  const withoutObjects = ({ resources: _lists, objects: _maps, ...small }: SourceSnapshot) => small;
   return a.resources === b.resources && isEqualJson(withoutObjects(a), withoutObjects(b));
 }
 

@@ -21,7 +21,7 @@ const magic = Buffer.from(`${messageTags.manifests}\u0001\u0000`, 'latin1');
 const headerBytes = 8;
 const buckets = 256;
 
-export function computeDigest(
+export function computeManifestDigest(
   { addressPools, virtualServices, realServers }: Resources,
   version: string,
 ): ManifestDigest {
@@ -45,7 +45,7 @@ export function computeDigest(
  * Compares this director's digest with a datagram. One from another version says nothing, because defaults may differ.
  * @returns this director's objects that may differ, or undefined if no difference is known
  */
-export function findDifferences(
+export function findDifferingObjects(
   { bytes, names }: ManifestDigest,
   other: Buffer,
 ): readonly string[] | undefined {

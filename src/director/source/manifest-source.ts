@@ -24,8 +24,8 @@ import {
   type Severity,
 } from '#manifests';
 import type { LastGoodStore } from '../state/last-good.ts';
-import type { OwnDirector } from '../state/maintenance.ts';
-import type { DesiredSource, DesiredView, ProblemStatus } from './desired-source.ts';
+import type { OwnDirectorSpec } from '../state/maintenance.ts';
+import type { DesiredSource, SourceSnapshot, ProblemStatus } from './desired-source.ts';
 
 export interface ManifestSourceOptions {
   readonly folder: ManifestFolder;
@@ -43,12 +43,12 @@ export interface ManifestSourceOptions {
 /** Provides the objects in a folder of manifests, and reports their problems in the status and the log. */
 export class ManifestSource implements DesiredSource {
   // The maintenance that a command has requested of this director. It stands in for the Director object of a cluster.
-  ownDirector: OwnDirector | undefined;
+  ownDirector: OwnDirectorSpec | undefined;
   readonly #options: ManifestSourceOptions;
   readonly #source: FolderSource;
   #state: FolderState | undefined;
   #resources = groupResources([]);
-  #view: DesiredView;
+  #snapshot: SourceSnapshot;
   #peerProblems: readonly ProblemStatus[] = [];
   #reported = new Set<string>();
   #hadErrors = false;
@@ -58,7 +58,7 @@ export class ManifestSource implements DesiredSource {
     const { fraction, entries, confirmSeconds } = options.configuration.massRemoval;
     const removalLimits = { fraction, entries, confirmMs: confirmSeconds * 1000 };
     this.#source = new FolderSource({ ...options, removalLimits }, (state) => this.#accept(state));
-    this.#view = {
+    this.#snapshot = {
       resources: this.#resources,
       problems: [],
       status: {
@@ -69,13 +69,13 @@ export class ManifestSource implements DesiredSource {
       },
       isComplete: false,
       heldRemovals: 0,
-      condition: conditionOfReading([], false),
+      condition: manifestsReadCondition([], false),
       cluster: undefined,
     };
   }
 
-  current(): DesiredView {
-    return this.#view;
+  current(): SourceSnapshot {
+    return this.#snapshot;
   }
 
   /** The objects without the drains that commands have added on this host. */
@@ -83,11 +83,11 @@ export class ManifestSource implements DesiredSource {
     return this.#resources;
   }
 
-  /** Reads the folder after every change, and calls back if the view has changed. */
+  /** Reads the folder after every change, and calls back if the snapshot has changed. */
   watch(onChange: () => void): void {
     this.#source.watch(onChange);
     this.#options.drainedServers?.watch(() => {
-      this.#view = { ...this.#view, resources: this.#withDrains() };
+      this.#snapshot = { ...this.#snapshot, resources: this.#withDrains() };
       onChange();
     });
   }
@@ -104,8 +104,8 @@ export class ManifestSource implements DesiredSource {
 
   /** Replaces the warnings about the manifests of other directors. */
   setPeerProblems(problems: readonly ProblemStatus[]): void {
-    const ownProblems = this.#view.problems.filter((problem) => !this.#peerProblems.includes(problem));
-    this.#view = { ...this.#view, problems: [...ownProblems, ...problems] };
+    const ownProblems = this.#snapshot.problems.filter((problem) => !this.#peerProblems.includes(problem));
+    this.#snapshot = { ...this.#snapshot, problems: [...ownProblems, ...problems] };
     this.#peerProblems = problems;
     for (const { message, reason } of problems) this.#options.logger.warn(message, { reason });
   }
@@ -133,17 +133,17 @@ export class ManifestSource implements DesiredSource {
     const errors = problems.filter(({ severity }) => severity === 'error');
     // When many objects vanish at once, their removal is held back until a second reading confirms it.
     const heldProblems = heldRemovals === 0 ? [] : [describeHeldRemovals(path, heldRemovals, objects.size)];
-    this.#view = {
-      ...this.#view,
+    this.#snapshot = {
+      ...this.#snapshot,
       resources: this.#withDrains(),
       problems: [...problems, ...heldProblems, ...this.#peerProblems],
       status: {
-        ...this.#view.status,
+        ...this.#snapshot.status,
         isComplete,
         readAt: formatTime(this.#options.clock.wallMs()),
-        listNumber: (this.#view.status.listNumber ?? 0) + 1,
+        listNumber: (this.#snapshot.status.listNumber ?? 0) + 1,
       },
-      condition: conditionOfReading([...heldProblems, ...errors], isComplete, state.omitted.error),
+      condition: manifestsReadCondition([...heldProblems, ...errors], isComplete, state.omitted.error),
       isComplete,
       heldRemovals,
     };
@@ -182,11 +182,11 @@ export class ManifestSource implements DesiredSource {
   }
 }
 
-function conditionOfReading(
+function manifestsReadCondition(
   problems: readonly ProblemStatus[],
   isComplete: boolean,
   omittedErrors = 0,
-): DesiredView['condition'] {
+): SourceSnapshot['condition'] {
   const type = 'ManifestsRead';
   if (!isComplete) {
     const message = 'Not all manifests could be read. The last good ones are used.';

@@ -9,7 +9,7 @@ import {
   type WatchedKind,
 } from '#cluster';
 import type { KubeObject, ReflectorHealth } from '#kube';
-import type { OwnDirector } from '../state/maintenance.ts';
+import type { OwnDirectorSpec } from '../state/maintenance.ts';
 
 /** The Director object of this node, with the metadata that a write of its status needs. */
 export interface StoredDirector {
@@ -17,7 +17,7 @@ export interface StoredDirector {
   readonly status: unknown;
   readonly conditions: readonly Condition[];
   /** The parsed spec, which keeps its identity while unchanged. Undefined if it was never readable. */
-  readonly spec: OwnDirector | undefined;
+  readonly spec: OwnDirectorSpec | undefined;
 }
 
 export interface WatchOwnDirectorOptions {
@@ -63,14 +63,14 @@ export function watchOwnDirector(options: WatchOwnDirectorOptions): WatchedKind<
 const parse = parserOf('Director');
 
 /**
- * Reads the spec. An unreadable one comes from a later version, and the last readable one stays in force. The object
- * itself must stay usable, because the director still writes its status.
+ * Reads the spec. A spec that cannot be read comes from a later release, and the last readable one stays in force. The
+ * object itself must stay usable, because the director still writes its status.
  */
 function readSpec(
   object: KubeObject,
-  lastSpec: OwnDirector | undefined,
+  lastSpec: OwnDirectorSpec | undefined,
   logUnreadable: (generation: unknown, error: unknown) => void,
-): OwnDirector | undefined {
+): OwnDirectorSpec | undefined {
   const { generation } = object.metadata;
   try {
     const { maintenance } = parse({ ...object, status: undefined }).spec;

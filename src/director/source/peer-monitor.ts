@@ -2,7 +2,7 @@ import { isEqualJson, type IpAddress, type Timers } from '#base';
 import { beatMs, type Peers } from '#peers';
 import type { Resources } from '#plan';
 import type { ProblemStatus } from './desired-source.ts';
-import { computeDigest, findDifferences, type ManifestDigest } from './manifest-digest.ts';
+import { computeManifestDigest, findDifferingObjects, type ManifestDigest } from './manifest-digest.ts';
 import { PeerComparison } from './peer-comparison.ts';
 import {
   canTakeOver,
@@ -52,9 +52,9 @@ export class PeerMonitor {
   /** Compares the manifests now, because a drain cannot wait until a difference has lasted. */
   listManifestDifferences(): readonly ProblemStatus[] {
     const { peers, read, version } = this.#options;
-    const digest = computeDigest(read(), version);
+    const digest = computeManifestDigest(read(), version);
     return [...peers.lastMessagesOf('manifests')].flatMap(([peer, bytes]) => {
-      const names = findDifferences(digest, bytes);
+      const names = findDifferingObjects(digest, bytes);
       return names === undefined ? [] : describeManifestDifference({ peer, names });
     });
   }
@@ -80,12 +80,12 @@ export class PeerMonitor {
     const settings = this.announce();
     const resources = read();
     if (this.#ownDigest?.resources !== resources)
-      this.#ownDigest = { resources, digest: computeDigest(resources, version) };
+      this.#ownDigest = { resources, digest: computeManifestDigest(resources, version) };
     const { digest } = this.#ownDigest;
     peers.send(digest.bytes);
     const problems = [
       ...this.#manifests
-        .compare(peers.lastMessagesOf('manifests'), (bytes) => findDifferences(digest, bytes))
+        .compare(peers.lastMessagesOf('manifests'), (bytes) => findDifferingObjects(digest, bytes))
         .map(describeManifestDifference),
       ...this.#settings
         .compare(peers.lastMessagesOf('settings'), (bytes) => findSettingDifferences(settings, bytes))

@@ -31,17 +31,17 @@ const overlapMs = 4 * refreshMs;
 export class PeerSecret {
   readonly #options: PeerSecretOptions;
   readonly #folder: string;
-  #reading: KeyReading;
-  #replaced: { readonly key: string; readonly untilMs: number } | undefined;
+  #keyReading: KeyReading;
+  #replacedKey: { readonly key: string; readonly untilMs: number } | undefined;
   #isClosed = false;
-  #cancel = (): void => {};
+  #cancelRefresh = (): void => {};
 
   constructor(options: PeerSecretOptions) {
     this.#options = options;
     this.#folder = join(options.stateDirectory, peersFolder);
     const copy = readText(join(this.#folder, keyEntry)) ?? '';
     // The first line of the copy names the `secretId` of the keys, which is the uid of their Secret.
-    this.#reading = { keys: parseKeys(copy, keyEntry).keys, secretId: /^# (\S+)/.exec(copy)?.[1] };
+    this.#keyReading = { keys: parseKeys(copy, keyEntry).keys, secretId: /^# (\S+)/.exec(copy)?.[1] };
   }
 
   start(): void {
@@ -50,15 +50,15 @@ export class PeerSecret {
 
   close(): void {
     this.#isClosed = true;
-    this.#cancel();
+    this.#cancelRefresh();
   }
 
   read(): KeyReading {
-    const { keys } = this.#reading;
-    const replaced = this.#replaced;
-    if (keys?.length !== 1 || replaced === undefined) return this.#reading;
-    const isOver = this.#options.connection.clock.monotonicMs() >= replaced.untilMs;
-    return isOver ? this.#reading : { ...this.#reading, keys: [...keys, replaced.key] };
+    const { keys } = this.#keyReading;
+    const replaced = this.#replacedKey;
+    if (keys?.length !== 1 || replaced === undefined) return this.#keyReading;
+    const isOverlapOver = this.#options.connection.clock.monotonicMs() >= replaced.untilMs;
+    return isOverlapOver ? this.#keyReading : { ...this.#keyReading, keys: [...keys, replaced.key] };
   }
 
   async #refresh(): Promise<void> {
@@ -68,7 +68,7 @@ export class PeerSecret {
     try {
       const { text, uid } = await this.#fetch();
       const { keys, problem } = parseKeys(text, `The entry "${keyEntry}" of ${name}`);
-      if (keys === undefined) this.#reading = { ...this.#reading, problem };
+      if (keys === undefined) this.#keyReading = { ...this.#keyReading, problem };
       else this.#accept(keys, uid);
     } catch (error) {
       // Another director has written a key first.
@@ -77,10 +77,10 @@ export class PeerSecret {
       // not respond.
       else if (isKubeError(error) && (error.status === 403 || error.status === 404)) {
         const problem = `${name} cannot be used. Apply the chart again. ${formatErrorForUser(error)}`;
-        this.#reading = { ...this.#reading, problem };
+        this.#keyReading = { ...this.#keyReading, problem };
       }
     }
-    if (!this.#isClosed) this.#cancel = connection.timers.after(delayMs, () => void this.#refresh());
+    if (!this.#isClosed) this.#cancelRefresh = connection.timers.after(delayMs, () => void this.#refresh());
   }
 
   async #fetch(): Promise<{ readonly text: string; readonly uid: string | undefined }> {
@@ -100,12 +100,12 @@ export class PeerSecret {
   }
 
   #accept(keys: readonly string[], secretUid: string | undefined): void {
-    const before = this.#reading;
-    this.#reading = { keys, secretId: secretUid };
+    const before = this.#keyReading;
+    this.#keyReading = { keys, secretId: secretUid };
     if (this.#isClosed || (before.secretId === secretUid && before.keys?.join() === keys.join())) return;
     const key = before.keys?.length === 1 ? before.keys.find((oldKey) => !keys.includes(oldKey)) : undefined;
     const untilMs = this.#options.connection.clock.monotonicMs() + overlapMs;
-    this.#replaced = key === undefined ? undefined : { key, untilMs };
+    this.#replacedKey = key === undefined ? undefined : { key, untilMs };
     saveFile(join(this.#folder, keyEntry), [`# ${secretUid}`, ...keys, ''].join('\n'));
   }
 }

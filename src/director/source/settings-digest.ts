@@ -60,6 +60,6 @@ export function canTakeOver(bytes: Buffer): boolean {
 }
 
 function isKnownFormat(bytes: Buffer): boolean {
-  const isWhole = bytes.length >= headerBytes + hashBytes * minFields;
-  return isWhole && magic.equals(bytes.subarray(0, magic.length));
+  const isLongEnough = bytes.length >= headerBytes + hashBytes * minFields;
+  return isLongEnough && magic.equals(bytes.subarray(0, magic.length));
 }

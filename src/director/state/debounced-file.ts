@@ -1,11 +1,11 @@
 import { rm } from 'node:fs/promises';
 import type { Logger } from '#base';
 import { writeFileAtomicallyAsync, recordWriteResult } from '#runtime';
-import { DelayedWriter, rewriteDelayMs } from './delayed-writer.ts';
+import { DelayedWriter, minRewriteDelayMs } from './delayed-writer.ts';
 
 /**
  * The file is written once it has had no change for this long, and at the latest after `longestDelayMs`. A large file
- * waits longer (`rewriteDelayMs`).
+ * waits longer (`minRewriteDelayMs`).
  */
 const quietMs = 1000;
 const longestDelayMs = 5000;
@@ -28,8 +28,8 @@ export class DebouncedFile<State> {
   readonly #writer = new DelayedWriter<State>({
     write: (state) => this.#save(state),
     delays: () => {
-      const minDelayMs = rewriteDelayMs(this.#savedLength);
-      return { quietMs: Math.max(quietMs, minDelayMs), longestMs: Math.max(longestDelayMs, minDelayMs) };
+      const minDelayMs = minRewriteDelayMs(this.#savedLength);
+      return { quietMs: Math.max(quietMs, minDelayMs), maxDelayMs: Math.max(longestDelayMs, minDelayMs) };
     },
   });
   #last: State | undefined;

@@ -1,8 +1,8 @@
 export interface DelayedWriterOptions<State> {
   /** @returns whether the state was written. It reports its own errors. */
   readonly write: (state: State) => boolean | Promise<boolean>;
-  /** A write follows after `quietMs` without a change, and at the latest after `longestMs`. */
-  readonly delays: () => { readonly quietMs: number; readonly longestMs: number };
+  /** A write follows after `quietMs` without a change, and at the latest after `maxDelayMs`. */
+  readonly delays: () => { readonly quietMs: number; readonly maxDelayMs: number };
 }
 
 const retryMs = 5000;
@@ -11,7 +11,7 @@ const retryMs = 5000;
  * Returns the least delay before a file of this length is replaced, which allows 1 MB a second. The files of 100,000
  * real servers would otherwise keep a core and the disk busy for as long as pods change.
  */
-export function rewriteDelayMs(length: number): number {
+export function minRewriteDelayMs(length: number): number {
   return length / 1000;
 }
 
@@ -32,10 +32,10 @@ export class DelayedWriter<State> {
   }
 
   writeSoon(state: State): void {
-    const { quietMs, longestMs } = this.#options.delays();
+    const { quietMs, maxDelayMs } = this.#options.delays();
     this.#unwritten = { state };
     this.#setQuietTimer(quietMs);
-    this.#deadlineTimer ??= setTimeout(() => void this.#write(), longestMs).unref();
+    this.#deadlineTimer ??= setTimeout(() => void this.#write(), maxDelayMs).unref();
   }
 
   /** Writes a waiting state now, and does not repeat that write. */
@@ -61,7 +61,7 @@ export class DelayedWriter<State> {
     this.#writing = undefined;
     if (this.#unwritten !== unwritten) return;
     if (isWritten) this.#unwritten = undefined;
-    else this.#setQuietTimer(Math.max(retryMs, this.#options.delays().longestMs));
+    else this.#setQuietTimer(Math.max(retryMs, this.#options.delays().maxDelayMs));
   }
 
   #setQuietTimer(delayMs: number): void {

@@ -28,7 +28,7 @@ const network = textThat('a network', isNetwork);
 
 export const lastGoodFormat: StoredFormat<StoredLastGood> = {
   version: 1,
-  // The first release wrote the same shape as version 2. So the next version is 3.
+  // The first release wrote this same shape with the version number 2. So the next new version must be 3.
   earlierVersions: [2],
   schema: object<StoredLastGood>({
     objects: list(object({ file: text, digest: optional(text), resource: anything })),

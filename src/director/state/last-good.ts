@@ -100,7 +100,7 @@ export class LastGoodStore {
    * Returns the saved manifest objects, keyed by the digest of their YAML documents, so that unchanged documents need
    * not be parsed again.
    */
-  listDocuments(): YamlParseCache {
+  readParseCache(): YamlParseCache {
     return new Map(
       this.#read().objects.flatMap(({ digest, resource }) =>
         digest === undefined ? [] : [[digest, resource] as const],

@@ -16,7 +16,7 @@ export interface LedgerCacheOptions {
 export class LedgerCache {
   readonly #options: LedgerCacheOptions;
   /** Why the ledger on disk could not be used. */
-  readonly damage: string | undefined;
+  readonly readProblem: string | undefined;
   #current: Ledger;
   #hasWriteFailed = false;
   /**
@@ -27,7 +27,7 @@ export class LedgerCache {
 
   constructor(options: LedgerCacheOptions) {
     this.#options = options;
-    ({ ledger: this.#current, damage: this.damage } = options.store.read());
+    ({ ledger: this.#current, damage: this.readProblem } = options.store.read());
   }
 
   get current(): Ledger {

@@ -33,7 +33,7 @@ export interface Ledger {
 const { flag, ip, list, map, number, object, oneOf, optional, text } = stored;
 const protocol = oneOf('TCP', 'UDP', 'SCTP');
 
-const holder = object<AddressHolder>({
+const holderSchema = object<AddressHolder>({
   namespace: text,
   name: text,
   since: optional(text),
@@ -45,15 +45,19 @@ const holder = object<AddressHolder>({
   releasedVersion: optional(text),
 });
 
-const settings = object<DrainRecord['settings']>({ timeoutMs: number, settleMs: number, udpMs: number });
+const drainSettingsSchema = object<DrainRecord['settings']>({
+  timeoutMs: number,
+  settleMs: number,
+  udpMs: number,
+});
 
-const drain = object<DrainRecord>({
+const drainSchema = object<DrainRecord>({
   service: text,
   realServer: text,
   sinceMs: number,
   deadlineMs: number,
   idleSinceMs: optional(number),
-  settings,
+  settings: drainSettingsSchema,
   ownDeadlineMs: optional(number),
   reason: oneOf('Removed', 'Drained', 'ServiceRemoved'),
 });
@@ -61,15 +65,15 @@ const drain = object<DrainRecord>({
 const schema = object<Ledger>({
   services: list(text),
   vips: list(vipBindingSchema),
-  drains: list(drain),
-  drainSettings: optional(map(settings)),
+  drains: list(drainSchema),
+  drainSettings: optional(map(drainSettingsSchema)),
   allocations: object<Allocations>({
     addresses: map(
       object<VirtualAddressSpec>({
         pool: optional(text),
         lastPool: optional(object({ name: text, announce: text })),
         adopting: optional(flag),
-        holders: list(holder),
+        holders: list(holderSchema),
       }),
     ),
     marks: map(
@@ -86,7 +90,7 @@ const schema = object<Ledger>({
   maintenance: optional(object<Maintenance>({ sinceMs: number, reason: optional(text) })),
 });
 
-const envelope = object({ checksum: text, body: map(stored.anything) });
+const envelopeSchema = object({ checksum: text, body: map(stored.anything) });
 /** Version 1 was released in two layouts. The first has `portOwners`, and `migrateAllocations` converts it. */
 const version = 1;
 
@@ -95,7 +99,7 @@ export function ledgerFormat(findNamedPool: NamedPoolFinder = () => undefined): 
   return {
     version,
     migrate(document) {
-      const { checksum, body } = checkSchema(envelope, document);
+      const { checksum, body } = checkSchema(envelopeSchema, document);
       if (checksum !== checksumOf(JSON.stringify(body)))
         throw new LvsError('LVS_LEDGER_INVALID', 'it does not match its checksum');
       const { allocations } = body;

@@ -47,8 +47,8 @@ export function migrateAllocations(allocations: unknown, findNamedPool: NamedPoo
     const [, owner = '', index] = match(/^([^/]+\/[^/]+)#(\d+)$/, key);
     return { ip, owner, index: Number(index) };
   });
-  // The holders are created in the order of `spec.addresses`, because the planner later matches entries of that list
-  // that request the same kind of address with the records in that order.
+  // The holders are created in the order of `spec.addresses`. If several entries of that list request the same kind of
+  // address, the planner later pairs them with the records in that order.
   for (const { ip, owner, index } of pooled.toSorted((a, b) => a.index - b.index))
     holderOf(ip, owner, findNamedPool(owner, index));
   for (const [claim, owner] of Object.entries(portOwners)) {

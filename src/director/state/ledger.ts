@@ -9,7 +9,7 @@ import {
   writeFileAtomically,
   writeFileAtomicallyAsync,
 } from '#runtime';
-import { DelayedWriter, rewriteDelayMs } from './delayed-writer.ts';
+import { DelayedWriter, minRewriteDelayMs } from './delayed-writer.ts';
 import { LastGoodStore, type LastGood } from './last-good.ts';
 import { encodeLedger, ledgerFormat, type Ledger } from './ledger-format.ts';
 
@@ -35,8 +35,8 @@ export interface LedgerRead {
   readonly damage: string | undefined;
 }
 
-/** One write after this time records all drains of a burst. */
-const soonMs = 100;
+/** A background write waits at least this long, so that one write records all drains of a burst. */
+const minWriteDelayMs = 100;
 /** The error codes that indicate a disk failure rather than a configuration error. */
 const diskFailures = new Set(['EROFS', 'ENOSPC', 'EDQUOT', 'EIO']);
 
@@ -69,8 +69,8 @@ export class LedgerStore {
     {
       write: ({ ledger, onEnd }) => this.#writeInBackground(ledger, onEnd),
       delays: () => {
-        const delayMs = Math.max(soonMs, rewriteDelayMs(this.#lastWritten.length));
-        return { quietMs: delayMs, longestMs: delayMs };
+        const delayMs = Math.max(minWriteDelayMs, minRewriteDelayMs(this.#lastWritten.length));
+        return { quietMs: delayMs, maxDelayMs: delayMs };
       },
     },
   );
@@ -140,11 +140,11 @@ export class LedgerStore {
   }
 
   /**
-   * Writes the ledger asynchronously, so that an edit does not wait for the disk; a small one within 100 ms. Only for
-   * ledgers in which drains have changed: if a crash loses the write, the drain starts again and the server leaves
-   * later than necessary.
+   * Writes the ledger asynchronously, so that an edit does not wait for the disk. A small ledger is written after 100
+   * ms. Use this only if nothing but drains has changed: if a crash loses the write, the drain starts again and the
+   * server leaves later than necessary.
    * @param onEnd called with the file system's error, or undefined after success; not called if another write came
-   *   first
+   * first
    */
   writeSoon(ledger: Ledger, onEnd: (error: unknown) => void): void {
     this.#writer.writeSoon({ ledger, onEnd });
@@ -188,7 +188,7 @@ export class LedgerStore {
 }
 
 /** Reads the ledger without changing anything. A damaged one counts as empty and is not renamed. */
-export function readLedgerOnly(directory: string): LedgerRead {
+export function peekLedger(directory: string): LedgerRead {
   return readLedger(directory, false);
 }
 

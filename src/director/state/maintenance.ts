@@ -21,7 +21,7 @@ export interface MaintenanceProgress extends Maintenance {
 }
 
 /** The settings in this node's Director object. */
-export interface OwnDirector {
+export interface OwnDirectorSpec {
   /** The object's generation, or undefined if there is no object yet. */
   readonly generation: number | undefined;
   /** The requested maintenance, if any. */
@@ -33,7 +33,7 @@ export interface OwnDirector {
  * director uses the one in its ledger, so that a restart admits no clients.
  */
 export function nextMaintenance(
-  ownDirector: OwnDirector | undefined,
+  ownDirector: OwnDirectorSpec | undefined,
   before: Maintenance | undefined,
   nowMs: number,
 ): Maintenance | undefined {

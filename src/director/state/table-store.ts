@@ -24,7 +24,7 @@ export interface TableStoreOptions {
   readonly logger: Logger;
 }
 
-type Backend = SavedTable['netfilterBackend'];
+type NetfilterBackend = SavedTable['netfilterBackend'];
 
 /** Holds the whole table, because listing our services for each change would cost more than the change. */
 type KernelState = Omit<SavedTable, 'services'> & { readonly table: IpvsTable };
@@ -32,10 +32,10 @@ type KernelState = Omit<SavedTable, 'services'> & { readonly table: IpvsTable };
 /** Saves this director's kernel state, which the next process restores after a reboot (see `restart`). */
 export class TableStore {
   readonly #options: TableStoreOptions;
-  readonly #netfilterBackend: Backend;
+  readonly #netfilterBackend: NetfilterBackend;
   readonly #file: DebouncedFile<KernelState>;
 
-  constructor(options: TableStoreOptions, origin: string, netfilterBackend: Backend) {
+  constructor(options: TableStoreOptions, origin: string, netfilterBackend: NetfilterBackend) {
     const { stateDirectory, logger } = options;
     this.#options = options;
     this.#netfilterBackend = netfilterBackend;
@@ -73,7 +73,10 @@ export class TableStore {
   }
 }
 
-export function openTableStore(options: TableStoreOptions, backend: Backend): TableStore | undefined {
+export function openTableStore(
+  options: TableStoreOptions,
+  backend: NetfilterBackend,
+): TableStore | undefined {
   return options.origin === undefined ? undefined : new TableStore(options, options.origin, backend);
 }
 

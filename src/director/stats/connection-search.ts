@@ -45,12 +45,12 @@ export class ConnectionSearch {
   }
 
   /**
-   * Yields the JSON text of a `ConnectionList`. While it searches, it yields spaces. They keep the caller from timing
-   * out, and end the search if the caller has disconnected.
+   * Yields the JSON text of a `ConnectionList`. While it searches, it yields spaces. They keep the client from timing
+   * out, and the failure to send one ends the search if the client has disconnected.
    */
-  async *write(context: SearchContext, query: ConnectionQuery): AsyncGenerator<string> {
+  async *streamResult(context: SearchContext, query: ConnectionQuery): AsyncGenerator<string> {
     const { name: director } = context;
-    const describeIfMatching = prepareSearch(context, query);
+    const describeIfMatching = createConnectionMatcher(context, query);
     // The matches in the order of the result: persistence entries, established connections, and the rest.
     const byPriority: Connection[][] = [[], [], []];
     let matched = 0;
@@ -58,7 +58,7 @@ export class ConnectionSearch {
     let firstScanMatches = new Set<string>();
     const collect = (entry: ConnectionTableEntry): void => {
       const found = describeIfMatching(entry);
-      if (found === undefined || firstScanMatches.has(identify(found))) return;
+      if (found === undefined || firstScanMatches.has(connectionKeyOf(found))) return;
       matched++;
       const group = byPriority.at(['STICKY', 'ESTABLISHED'].indexOf(found.state)) ?? [];
       if (group.length < query.limit) group.push(found);
@@ -68,7 +68,7 @@ export class ConnectionSearch {
     // The table is scanned a second time, because Linux 6.1 resumes each page by position, and so skips an entry for
     // each earlier one that has expired meanwhile.
     if (incompleteReason === undefined && matched <= query.limit) {
-      firstScanMatches = new Set(byPriority.flat().map(identify));
+      firstScanMatches = new Set(byPriority.flat().map(connectionKeyOf));
       yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, collect);
     }
     // A gap tells the user what the result lacks, and why.
@@ -123,12 +123,12 @@ export class ConnectionSearch {
   }
 }
 
-function identify({ client, destination, virtualService, server }: Connection): string {
+function connectionKeyOf({ client, destination, virtualService, server }: Connection): string {
   return [client, destination, virtualService, server].join(' ');
 }
 
 /** Returns a function that describes the entries that match. */
-function prepareSearch(
+function createConnectionMatcher(
   context: SearchContext,
   query: ConnectionQuery,
 ): (entry: ConnectionTableEntry) => Connection | undefined {
@@ -146,7 +146,7 @@ function prepareSearch(
     const key =
       protocol === undefined
         ? formatVirtualServiceKey({ kind: 'mark', family, mark })
-        : index.serviceOf({ protocol, client, vip, port });
+        : index.serviceKeyOf({ protocol, client, vip, port });
     const service = index.desired.services.get(key);
     const prefixLength = service?.config.persistencePrefixLength ?? ipBits(family);
     if (!isOfClient && !isInCidr(clients.address, { address: client, prefixLength })) return undefined;

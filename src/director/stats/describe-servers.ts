@@ -10,7 +10,7 @@ import {
   type ServerHealth,
   type ServiceHealth,
 } from '#plan';
-import { isFull } from '../evidence/full-servers.ts';
+import { isServerFull } from '../evidence/full-servers.ts';
 import { refusalCause } from '../health/transitions.ts';
 import type { FailingStatus } from '../status/director-status.ts';
 import type { ServerFault } from '../evidence/evidence.ts';
@@ -30,13 +30,13 @@ export interface ServerFacts {
   readonly director: string;
   readonly reconcile: Pick<ReconcileResult, 'desired' | 'health' | 'evidence'>;
   readonly nowMs: number;
-  /** By `formatEntry`. */
+  /** The servers that are draining, by `formatEntry`, which joins the keys of an IPVS service and its server. */
   readonly drains: ReadonlyMap<string, DrainRecord>;
   /** The servers that the status lists as failing, by `formatEntry`. */
   readonly failing: ReadonlyMap<string, FailingStatus>;
   /** The RealServers that drain some or all of their servers, by `formatObjectRef`. */
-  readonly drained: ReadonlyMap<string, RealServerSpec>;
-  recordOf(entry: string): ProbeRecord | undefined;
+  readonly drainingRealServers: ReadonlyMap<string, RealServerSpec>;
+  lastProbeOf(entry: string): ProbeRecord | undefined;
   /** Returns why the weight of an IP address follows the load, or undefined if it does not. */
   explainLoad(ip: string): Omit<Explanation, 'state'> | undefined;
 }
@@ -64,7 +64,7 @@ export function describeServers(
       object: desired?.owner,
       forwarding: (inKernel ?? desired)?.config.forwarding,
       ...(explainNoClients(address, { weight, desired, drain, failure, service }, facts) ??
-        (inKernel && isFull(inKernel, reconcile.evidence?.fullServers.includes(entry) === true)
+        (inKernel && isServerFull(inKernel, reconcile.evidence?.fullServers.includes(entry) === true)
           ? fullExplanation
           : undefined) ??
         explainFault(faults.find((fault) => fault.realServer === address)) ??
@@ -143,15 +143,15 @@ function explainNoClients(
 }
 
 /**
- * Explains why a server is drained. If its RealServer is not the cause, it is the server's endpoint in a cluster, and
- * only the controller knows the details.
+ * Explains why a server is drained. If its RealServer is not the cause, the cause lies with its endpoint in the
+ * cluster, and only the controller knows the details.
  */
 function explainDrained(
   { key, owner, isSorry, drainDeadlineMs }: DesiredRealServer,
-  { drained }: ServerFacts,
+  { drainingRealServers }: ServerFacts,
 ): Explanation {
   const explainWith = (message: string): Explanation => ({ ...explainDrain('Drained'), message });
-  const spec = drained.get(formatObjectRef(owner));
+  const spec = drainingRealServers.get(formatObjectRef(owner));
   if (spec?.state === 'Drained') return explainWith('its RealServer has "state: Drained"');
   if (spec !== undefined && drainsAddress(spec, key.rip))
     return explainWith('"drain server" or drainedAddresses names it');
@@ -212,7 +212,7 @@ function describeHealth(
   { isUp, checkState }: ServerHealth,
   facts: ServerFacts,
 ): ServerHealthOverview {
-  const { outcome, ageMs = 0, latencyMs } = facts.recordOf(entry) ?? {};
+  const { outcome, ageMs = 0, latencyMs } = facts.lastProbeOf(entry) ?? {};
   return {
     isUp,
     since:

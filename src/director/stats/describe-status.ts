@@ -13,14 +13,14 @@ import type {
 import { drainCauses } from '../health/transitions.ts';
 import { describeState } from '../status/director-state.ts';
 import {
-  otherFirewall,
+  otherFirewallReason,
   type DirectorStatus,
   type DrainStatus,
   type FailingStatus,
   type PeerStatus,
   type VirtualServiceStatus,
 } from '../status/director-status.ts';
-import { clientsFailing } from '../status/evidence-status.ts';
+import { clientsFailingReason } from '../status/evidence-status.ts';
 
 /** Why a server is down, without a full stop. */
 const failureMessages: Readonly<Record<string, string>> = {
@@ -48,7 +48,7 @@ export function describeStatus(
   status: DirectorStatus,
   name: string,
 ): Pick<DirectorStats, 'director' | 'peers' | 'services' | 'problems'> {
-  const ownerOf = findOwners(status);
+  const ownerOf = createOwnerFinder(status);
   const failing = Map.groupBy(status.failing, ownerOf);
   const drains = Map.groupBy(status.drains, ownerOf);
   const services = status.virtualServices.map((service) => {
@@ -94,7 +94,7 @@ export function describeStatus(
  * Returns a function that finds the VirtualService of a failing or draining server. The status of an older release does
  * not name it, so it is then found by its address and port.
  */
-function findOwners({
+function createOwnerFinder({
   virtualServices,
 }: DirectorStatus): (entry: DirectorStatus['failing' | 'drains'][number]) => string | undefined {
   let byAddressAndPort: ReadonlyMap<string, string> | undefined;
@@ -214,11 +214,11 @@ function listDrainDifferences(
  */
 function listDirectorProblems({ conditions }: DirectorStatus, name: string): readonly ReportedProblem[] {
   return conditions
-    .filter(({ reason }) => reason !== clientsFailing)
+    .filter(({ reason }) => reason !== clientsFailingReason)
     .filter(
       (condition) =>
         (isFaultCondition(condition) && condition.reason !== 'Incomplete') ||
-        condition.reason === otherFirewall,
+        condition.reason === otherFirewallReason,
     )
     .map(({ type, reason, message, lastTransitionTime }) => ({
       severity:
@@ -267,6 +267,7 @@ function describeService(
     scheduler,
     conditions: [],
     counts: {
+      // `quiesced` counts servers with weight 0.
       total: realServers.serving + realServers.quiesced + realServers.failing + removedCount,
       serving: realServers.serving,
       failing: realServers.failing,

@@ -18,7 +18,7 @@ export interface StatsSources extends Pick<StatsInput, 'name'> {
  * Yields the JSON text of `DirectorStats` in parts.
  * @returns undefined before the first reconcile
  */
-export function startStats(
+export function streamStats(
   { name, clock, statusReporter, host, health, weights }: StatsSources,
   query: StatsQuery,
 ): AsyncIterable<string> | undefined {
@@ -30,13 +30,15 @@ export function startStats(
     name,
     clock,
     kernel: host.traffic,
-    recordOf: (entry) => healthStats.recordOf(entry),
+    probeRecordOf: (entry) => healthStats.recordOf(entry),
     explainWeights: (key) => weights?.explain(key),
   };
   return loadAndWrite(input, query);
 }
 
-/** The code is loaded at the first request, so that a director that is never asked does not pay for it. */
+/**
+ * Imports write-stats.ts only at the first request, so that a director that is never queried does not load that code.
+ */
 async function* loadAndWrite(input: StatsInput, query: StatsQuery): AsyncGenerator<string> {
   const { writeStats } = await import('./write-stats.ts');
   yield* writeStats(input, query);

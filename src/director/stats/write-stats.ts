@@ -28,7 +28,7 @@ export interface StatsInput extends FullStatus {
   readonly name: string;
   readonly clock: Clock;
   readonly kernel: Pick<HostTraffic, 'observeServiceStats' | 'observeRealServerStats' | 'readConnections'>;
-  readonly recordOf: HealthStats['recordOf'];
+  readonly probeRecordOf: HealthStats['recordOf'];
   readonly explainWeights: (key: string) => WeightsExplanation | undefined;
 }
 
@@ -79,7 +79,7 @@ class ServiceReader {
   readonly #ipvsServices: ReadonlyMap<string | undefined, readonly string[]>;
   readonly #stats: ReadonlyMap<string, TrafficStats | undefined>;
   readonly #connections: ReadonlyMap<string, ProcConnections> | undefined;
-  readonly #facts: Omit<ServerFacts, 'explainLoad' | 'nowMs'>;
+  readonly #serverFacts: Omit<ServerFacts, 'explainLoad' | 'nowMs'>;
   /** The addresses and ports with source NAT, such as `192.0.2.10 80/TCP`. */
   #sourceNat: ReadonlySet<string> | undefined;
 
@@ -88,11 +88,11 @@ class ServiceReader {
    * gives for all
    */
   constructor(input: StatsInput, isSummary: boolean) {
-    const { name, reconcile, status, kernel, recordOf } = input;
+    const { name, reconcile, status, kernel, probeRecordOf: lastProbeOf } = input;
     this.#input = input;
     this.heldVips = listHeldVips(reconcile);
     this.#resources = new Map(
-      reconcile.view.resources.virtualServices.map((resource) => [
+      reconcile.sourceSnapshot.resources.virtualServices.map((resource) => [
         formatObjectRef(objectRefOf(resource)),
         resource,
       ]),
@@ -108,12 +108,12 @@ class ServiceReader {
     });
     this.#stats = kernel.observeServiceStats();
     this.#connections = isSummary ? kernel.readConnections() : undefined;
-    this.#facts = {
+    this.#serverFacts = {
       director: name,
       reconcile,
-      recordOf,
-      drained: new Map(
-        reconcile.view.resources.realServers
+      lastProbeOf,
+      drainingRealServers: new Map(
+        reconcile.sourceSnapshot.resources.realServers
           .filter(({ spec }) => spec.state === 'Drained' || spec.drainedAddresses !== undefined)
           .map((resource) => [formatObjectRef(objectRefOf(resource)), resource.spec]),
       ),
@@ -130,22 +130,22 @@ class ServiceReader {
     const { reconcile, kernel, clock } = this.#input;
     const resource = this.#resources.get(formatObjectRef(service.object));
     const facts = withServers && {
-      ...this.#facts,
+      ...this.#serverFacts,
       nowMs: clock.wallMs(),
       explainLoad: this.#explainLoad(resource),
     };
-    const names = this.#ipvsServices.get(formatObjectRef(service.object)) ?? [];
-    const parts = names.flatMap((name) => {
+    const ipvsServiceKeys = this.#ipvsServices.get(formatObjectRef(service.object)) ?? [];
+    const parts = ipvsServiceKeys.flatMap((name) => {
       const { key } = reconcile.desired.services.get(name) ?? reconcile.host.table.get(name) ?? {};
       if (key === undefined) return [];
-      const counted = withServers ? undefined : this.#connections?.get(procServiceName(key));
-      const observed = counted === undefined ? kernel.observeRealServerStats(key) : undefined;
-      const connections = { active: 0, inactive: 0, ...counted };
-      for (const server of observed?.values() ?? []) {
+      const procConnections = withServers ? undefined : this.#connections?.get(procServiceName(key));
+      const serverStats = procConnections === undefined ? kernel.observeRealServerStats(key) : undefined;
+      const connections = { active: 0, inactive: 0, ...procConnections };
+      for (const server of serverStats?.values() ?? []) {
         connections.active += server.connections.active;
         connections.inactive += server.connections.inactive;
       }
-      const rows = facts && observed ? describeServers(name, observed, facts) : [];
+      const rows = facts && serverStats ? describeServers(name, serverStats, facts) : [];
       return [{ rows, traffic: describeTraffic(connections, this.#stats.get(name)) }];
     });
     const traffic = sumTraffic(parts.map((part) => part.traffic));
@@ -154,7 +154,7 @@ class ServiceReader {
       ...service,
       location: reconcile.locate(service.object, []),
       requested: resource && summarizeSpec(resource.spec),
-      ...(withServers && this.#describeSettings(service, names)),
+      ...(withServers && this.#describeSettings(service, ipvsServiceKeys)),
       addresses: service.addresses.map(({ ip }) => ({
         ip,
         pool: reconcile.desired.allocations.addresses[ip]?.pool,
@@ -167,10 +167,12 @@ class ServiceReader {
 
   #describeSettings(
     { addresses, ports }: ServiceOverview,
-    names: readonly string[],
+    ipvsServiceKeys: readonly string[],
   ): Pick<ServiceOverview, 'sourceNAT' | 'healthChecks'> {
     const { desired } = this.#input.reconcile;
-    const servers = names.flatMap((name) => [...(desired.services.get(name)?.realServers.values() ?? [])]);
+    const servers = ipvsServiceKeys.flatMap((name) => [
+      ...(desired.services.get(name)?.realServers.values() ?? []),
+    ]);
     if (servers.length === 0) return {};
     const checks = servers.flatMap((server) =>
       server.check === undefined
@@ -201,7 +203,8 @@ class ServiceReader {
 }
 
 /**
- * Lists the VIPs that this director holds. A shared VIP counts as bound on a backup too, so the VRRP election decides.
+ * Lists the VIPs that this director holds. `host.addresses` has a VIP of a VRRP instance on the backups too, so such a
+ * VIP counts only on the master.
  */
 function listHeldVips({ desired, host, failover }: StatsInput['reconcile']): ReadonlySet<string> {
   const bound = new Set(host.addresses.map(({ ip }) => ip));

@@ -4,7 +4,10 @@ import type { BgpState } from '#bgp';
 import type { DesiredSource, ProblemStatus } from '../source/desired-source.ts';
 
 /** The condition `BGPEstablished`. A director that no BGPPeer selects does not have it. */
-export function describeBgp({ sessions, problem }: BgpState): Omit<UndatedCondition, 'type'> | undefined {
+export function describeBgpCondition({
+  sessions,
+  problem,
+}: BgpState): Omit<UndatedCondition, 'type'> | undefined {
   if (sessions.length === 0) return undefined;
   if (problem !== undefined) return { status: 'False', reason: 'BirdUnavailable', message: problem };
   const down = sessions.filter(({ state }) => state !== 'Established');

@@ -4,9 +4,9 @@ import type { Isolation } from '#health/pure';
 import type { Change } from '#plan';
 import { noEvidence } from '../evidence/evidence.ts';
 import { describeConnections, describeMaintenance, isDrained } from '../state/maintenance.ts';
-import { describeBgp } from './bgp-status.ts';
-import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
-import { otherFirewall } from './director-status.ts';
+import { describeBgpCondition } from './bgp-status.ts';
+import { describeMissingLinks, findAddressesWithoutLink, noLinkReason } from './dead-links.ts';
+import { otherFirewallReason } from './director-status.ts';
 import { describeClientsServed } from './evidence-status.ts';
 import { describeOwner } from './owner-condition.ts';
 import type { ReconcileResult } from './status-parts.ts';
@@ -36,23 +36,25 @@ const deprecationNotice = 'Deprecated: use the condition ConflictingWriter.';
 export const conditionRules: Readonly<
   Record<Exclude<DirectorConditionType, 'LedgerWritten'>, ConditionRule>
 > = {
-  ManifestsRead: ({ view: { condition } }) => (condition.type === 'ManifestsRead' ? condition : undefined),
-  ApiServerReachable: ({ view: { condition } }) =>
+  ManifestsRead: ({ sourceSnapshot: { condition } }) =>
+    condition.type === 'ManifestsRead' ? condition : undefined,
+  ApiServerReachable: ({ sourceSnapshot: { condition } }) =>
     condition.type === 'ApiServerReachable' ? condition : undefined,
   SysctlsApplied: (reconcile) =>
-    failureOf(reconcile, 'setSysctl') ??
+    conditionIfFailed(reconcile, 'setSysctl') ??
     trueCondition('Applied', 'The kernel settings have the values that the services need.'),
-  PacketRulesApplied: (reconcile) => failureOf(reconcile, 'setPacketRules') ?? describeFirewalls(reconcile),
+  PacketRulesApplied: (reconcile) =>
+    conditionIfFailed(reconcile, 'setPacketRules') ?? describeFirewalls(reconcile),
   AddressesBound: (reconcile) =>
-    failureOf(reconcile, 'bindVip') ??
-    failureOf(reconcile, 'releaseVip') ??
+    conditionIfFailed(reconcile, 'bindVip') ??
+    conditionIfFailed(reconcile, 'releaseVip') ??
     (reconcile.announcementProblem === undefined
       ? trueCondition('Applied', 'The virtual addresses are on their interfaces.')
       : falseCondition('NotAnnounced', formatErrorForUser(reconcile.announcementProblem))),
   Owner: (reconcile) => reconcile.failover && describeOwner(reconcile.failover, reconcile),
-  BGPEstablished: ({ bgp }) => bgp && describeBgp(bgp),
+  BGPEstablished: ({ bgp }) => bgp && describeBgpCondition(bgp),
   Programmed: (reconcile) =>
-    failureOf(reconcile, 'ipvs') ??
+    conditionIfFailed(reconcile, 'ipvs') ??
     trueCondition('TableEqualsGoal', 'The kernel has all services and real servers as configured.'),
   ConflictingWriter: ({ conflictingWriter }) =>
     conflictingWriter === undefined
@@ -94,7 +96,7 @@ export const conditionRules: Readonly<
 };
 
 function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolean): ConditionState {
-  const { view, desired, failures, failover, maintenance } = reconcile;
+  const { sourceSnapshot, desired, failures, failover, maintenance } = reconcile;
   // A service with `isOnNode` has the node's own address as its VIP, so no other director can take its clients.
   const hasNodeServices = maintenance && [...desired.services.values()].some(({ isOnNode }) => isOnNode);
   const except = hasNodeServices ? ", except on its node's own address" : '';
@@ -106,18 +108,18 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
     );
   const unreachableAddresses = findAddressesWithoutLink(reconcile);
   if (unreachableAddresses.size > 0)
-    return falseCondition(noLink, describeMissingLinks(unreachableAddresses));
-  // `unfit` says why the director leaves its clients to the others. If the cause is isolation, the condition
+    return falseCondition(noLinkReason, describeMissingLinks(unreachableAddresses));
+  // `unfitReason` says why the director leaves its clients to the others. If the cause is isolation, the condition
   // `DirectorIsolated` reports it instead.
-  if (reconcile.unfit?.reason === 'NetworkUnavailable')
-    return falseCondition(reconcile.unfit.reason, reconcile.unfit.message);
+  if (reconcile.unfitReason?.reason === 'NetworkUnavailable')
+    return falseCondition(reconcile.unfitReason.reason, reconcile.unfitReason.message);
   if (failover?.problem !== undefined && !failover.isMaster)
     return falseCondition('NoElection', formatErrorForUser(failover.problem));
   const hasRejected =
     rejectionsAffectReady &&
-    [...view.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
-  // `view` has the objects from the manifests or the API server. It is complete once every kind has been read.
-  return failures.size === 0 && !hasRejected && view.isComplete
+    [...sourceSnapshot.problems, ...desired.rejections].some(({ severity }) => severity === 'error');
+  // `sourceSnapshot` has the objects from the manifests or the API server. It is complete once every kind has been read.
+  return failures.size === 0 && !hasRejected && sourceSnapshot.isComplete
     ? trueCondition('Serving', 'The kernel matches the desired state.')
     : falseCondition(
         'Incomplete',
@@ -125,7 +127,7 @@ function describeReady(reconcile: ReconcileResult, rejectionsAffectReady: boolea
       );
 }
 
-function failureOf({ failures }: ReconcileResult, type: Change['type']): ConditionState | undefined {
+function conditionIfFailed({ failures }: ReconcileResult, type: Change['type']): ConditionState | undefined {
   const failure = [...failures.values()].find(({ change }) => change.type === type);
   return failure && falseCondition('Refused', formatErrorForUser(failure.error));
 }
@@ -134,20 +136,22 @@ function describeFirewalls({ host, evidence = noEvidence }: ReconcileResult): Co
   const { firewalls: tables, natTables = [] } = host;
   if (natTables.length > 0)
     return trueCondition(
-      otherFirewall,
+      otherFirewallReason,
       `The iptables rules are in the kernel. But DNAT in nftables "${natTables.join('", "')}" can capture clients of ` +
         'the virtual addresses. Give these chains a priority above -199, and check that the kernel has the modules ' +
         'nft_nat, nft_fib_ipv4 and nft_fib_ipv6.',
     );
-  // `unreached` are the services whose clients arrive at this host, and do not get as far as IPVS.
-  const { unreached, samplingProblem } = evidence;
-  if (tables.length === 0 || (unreached.length === 0 && samplingProblem === undefined))
+  // `servicesBlockedBeforeIpvs` are the services whose clients arrive at this host, and do not get as far as IPVS.
+  const { servicesBlockedBeforeIpvs, samplingProblem } = evidence;
+  if (tables.length === 0 || (servicesBlockedBeforeIpvs.length === 0 && samplingProblem === undefined))
     return trueCondition('Applied', 'The iptables rules are in the kernel.');
   return trueCondition(
-    otherFirewall,
+    otherFirewallReason,
     `The iptables rules are in the kernel. But nftables "${tables.join('", "')}" drop by default, which the ` +
       "director's rules cannot override. " +
-      (unreached.length === 0 ? '' : `Clients of ${unreached.join(', ')} arrive, but do not reach IPVS. `) +
+      (servicesBlockedBeforeIpvs.length === 0
+        ? ''
+        : `Clients of ${servicesBlockedBeforeIpvs.join(', ')} arrive, but do not reach IPVS. `) +
       'Open the ports of the services there, for example with "firewall-cmd --add-port=80/tcp".',
   );
 }

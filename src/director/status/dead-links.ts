@@ -5,15 +5,18 @@ import type { DesiredState, Uplink } from '#plan';
 import { createCarrierTest } from '../host/uplink-monitor.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
-export const noLink = 'NoLink';
+export const noLinkReason = 'NoLink';
 
 /**
- * The result is cached, because every reconcile needs it, and checking 10,000 VIPs would add 5 % to the cost of an
- * edit.
+ * Caches the result of `findDeadOnLinkVips`, because every reconcile needs it, and checking 10,000 VIPs would add 5 %
+ * to the cost of an edit.
  */
 const caches = new Caches();
 
-/** Returns the VIPs and gateway addresses that cannot work on this director, each with the interface that is down. */
+/**
+ * Returns the VIPs and `failover.gatewayAddresses` that cannot work on this director, each with the interface that is
+ * down.
+ */
 export function findAddressesWithoutLink({
   desired,
   host,
@@ -24,7 +27,7 @@ export function findAddressesWithoutLink({
   // `unreachable` are the shared addresses on other interfaces without a link.
   const { deadVrrpDevice, groups = [], unreachable = [] } = failover ?? {};
   return new Map([
-    // Without the election, this director holds no shared VIP.
+    // Without a link on the VRRP interface, this director cannot become master, so it holds no shared VIP.
     ...(deadVrrpDevice === undefined
       ? []
       : groups.flatMap(({ vips }) => vips.map((vip) => [vip, deadVrrpDevice] as const))),
@@ -52,28 +55,28 @@ function findDeadRoutedVips(
   reconcile: Pick<ReconcileResult, 'desired' | 'host' | 'failover'>,
   hasCarrier: (device: string) => boolean,
 ): readonly (readonly [IpAddress, string])[] {
-  // `uplinksThatWorked` are those that have had a carrier at some time.
+  // `uplinksThatWorked` have had a carrier at some time. `defaultDevices` are the interfaces of the default routes.
   const { uplinks, uplinksThatWorked, defaultDevices, defaultRoutes } = reconcile.host.uplinkHistory;
   const names = uplinks.map(({ name }) => name);
   if ([...names, ...defaultDevices.IPv4, ...defaultDevices.IPv6].every(hasCarrier)) return [];
   const routedVips = reconcile.desired.vips.filter(({ device }) => !isAnnouncingDevice(device));
   if (routedVips.length === 0) return [];
   // Returns the first of these interfaces if none of them has a carrier.
-  const ifAllDown = (devices: readonly string[]): string | undefined =>
+  const firstIfAllDown = (devices: readonly string[]): string | undefined =>
     devices.some(hasCarrier) ? undefined : devices[0];
   const findDeadPath = (family: IpFamily): string | undefined => {
     const routeDevices = defaultRoutes.flatMap((route) => (route.family === family ? route.devices : []));
     const path = [...defaultDevices[family], ...routeDevices];
-    if (path.length > 0) return ifAllDown(path) ?? ifAllDown(uplinksThatWorked);
-    return ifAllDown(listClientUplinks(reconcile)) ?? ifAllDown(names);
+    if (path.length > 0) return firstIfAllDown(path) ?? firstIfAllDown(uplinksThatWorked);
+    return firstIfAllDown(listClientUplinks(reconcile)) ?? firstIfAllDown(names);
   };
   const deadDeviceByFamily = { IPv4: findDeadPath('IPv4'), IPv6: findDeadPath('IPv6') };
   return routedVips.flatMap(({ vip }) => {
-    // An on-link VIP goes to `lvs0` while its interface is set down.
+    // While the interface of an on-link VIP is set down, the VIP is on the dummy device `lvs0`, like a routed one.
     const subnetUplinks = uplinks
       .filter((uplink) => findUplink(vip, [uplink]) !== undefined)
       .map(({ name }) => name);
-    const device = ifAllDown(subnetUplinks) ?? deadDeviceByFamily[ipFamily(vip)];
+    const device = firstIfAllDown(subnetUplinks) ?? deadDeviceByFamily[ipFamily(vip)];
     return device === undefined ? [] : [[vip, device] as const];
   });
 }

@@ -74,7 +74,7 @@ export class DirectorObject {
   }
 
   /** Tries a failed write again when the watch works again. */
-  noteHealth({ kind }: ReflectorHealth): void {
+  noteWatchHealth({ kind }: ReflectorHealth): void {
     if (kind === 'healthy') this.#enqueue();
   }
 

@@ -68,7 +68,7 @@ export function computeDirectorReport(input: ReportInput): DirectorReport {
     ofDirector: directorProblems,
   } = groupProblems(reconcile, input.peerProblems ?? []);
   const addressRoles = listAddressRoles(input).slice(0, maxAddressRoles);
-  const observedGeneration = reconcile.view.cluster?.ownDirector?.generation;
+  const observedGeneration = reconcile.sourceSnapshot.cluster?.ownDirector?.generation;
   return {
     ...(observedGeneration === undefined ? {} : { observedGeneration }),
     version: identity.version,
@@ -204,13 +204,14 @@ export function keepTransitionTimes(
 
 /**
  * Returns the object versions that are programmed in the kernel. A reconcile has either applied or rejected each object
- * in its view. The versions do not advance while iptables rules fail, or until every kind has been read.
+ * that its source has supplied. The versions do not advance while iptables rules fail, or until every kind has been
+ * read.
  */
 function programmedThrough({ reconcile, programmedThrough: before }: ReportInput): ObservedVersions {
-  const { view, failures, programmed } = reconcile;
-  const isWithoutRules = [...failures.values()].some(({ change }) => change.type === 'setPacketRules');
-  if (!view.isComplete || isWithoutRules) return before;
-  return view.cluster === undefined ? before : programmed;
+  const { sourceSnapshot, failures, programmed } = reconcile;
+  const haveRulesFailed = [...failures.values()].some(({ change }) => change.type === 'setPacketRules');
+  if (!sourceSnapshot.isComplete || haveRulesFailed) return before;
+  return sourceSnapshot.cluster === undefined ? before : programmed;
 }
 
 /** This director's virtual addresses that are still on an interface, although no VirtualService uses them. */
@@ -229,23 +230,23 @@ function listReleasingVips({ host, ledger, desired }: ReconcileResult): readonly
 
 /**
  * Lists the addresses that other hosts use: VIPs that this director holds or wants and for which another host replies
- * (`contested`), and routers inside AddressPools.
+ * (`contestedVips`), and routers inside AddressPools.
  */
 function listAddressesInUse({
-  contested,
+  contestedVips,
   desired,
   host,
-  view,
+  sourceSnapshot,
 }: ReconcileResult): DirectorReport['addressesInUse'] {
   // Pools of node addresses are left out, because a node is often the next hop to its pods, and no router.
-  const pools = view.resources.addressPools.flatMap(({ spec }) =>
+  const pools = sourceSnapshot.resources.addressPools.flatMap(({ spec }) =>
     spec.announce?.node ? [] : spec.addresses,
   );
   const routers = host.nextHops.filter((ip) =>
     pools.some(({ first, last }) => compareIpAddresses(first, ip) <= 0 && compareIpAddresses(ip, last) <= 0),
   );
   return [
-    ...contested.map((conflict) => ({
+    ...contestedVips.map((conflict) => ({
       ip: conflict.ip,
       hardwareAddress: conflict.hardwareAddress,
       bound: conflict.isHeld,

@@ -26,9 +26,9 @@ export interface DirectorStatus {
   readonly conditions: readonly DirectorCondition[];
   readonly source: SourceStatus;
   readonly virtualServices: readonly VirtualServiceStatus[];
-  readonly drains: readonly (DrainStatus & Attributed)[];
-  readonly failing: readonly (FailingStatus & Attributed)[];
-  readonly problems: readonly (ProblemStatus & Attributed)[];
+  readonly drains: readonly (DrainStatus & WithVirtualService)[];
+  readonly failing: readonly (FailingStatus & WithVirtualService)[];
+  readonly problems: readonly (ProblemStatus & WithVirtualService)[];
   /** Deprecated: use the problem `RemovalHeld`. Present while missing objects are kept until a second list agrees. */
   readonly held?: { readonly entries: number; readonly since: string; readonly message: string } | undefined;
   /** The number of known active connections to shared VIPs, or undefined if no other director shares them. */
@@ -69,7 +69,7 @@ export interface PeerReport {
 }
 
 /** Reason of `PacketRulesApplied` where another firewall may still drop packets of clients. */
-export const otherFirewall = 'OtherFirewall';
+export const otherFirewallReason = 'OtherFirewall';
 
 export type DirectorCondition = Condition<DirectorConditionType>;
 
@@ -110,11 +110,12 @@ export interface WeightsStatus {
 }
 
 /** Names the VirtualService of an entry as `namespace/name`, if it is known. */
-export interface Attributed {
+export interface WithVirtualService {
   readonly virtualService?: string | undefined;
 }
 
 export interface DrainStatus {
+  /** The IPVS service, not the VirtualService. */
   readonly service: string;
   readonly realServer: string;
   readonly reason: string;
@@ -142,6 +143,7 @@ export interface FailingStatus {
 
 export interface StatusCounts {
   readonly virtualServices: number;
+  /** The IPVS services. One VirtualService may have several. */
   readonly services: number;
   readonly realServers: number;
   readonly drains: number;

@@ -6,7 +6,7 @@ import type { DesiredState, DesiredVirtualService } from '#plan';
 
 /**
  * Why a VirtualService has no server in the kernel. `NoServers` means that the plan has none either, as for a workload
- * that is scaled to zero. `Unused` means that it has servers, and none gets clients.
+ * that is scaled to zero. `Unused` means that the plan has servers, but none of them gets clients.
  */
 export type EmptyReason = 'NoServers' | 'Unused';
 

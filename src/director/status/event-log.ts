@@ -79,9 +79,9 @@ export class EventLog {
     this.#add({ type: isFaultCondition(after) ? 'Warning' : 'Normal', reason, message });
   }
 
-  #report({ owner, type, reason, message, line, keys }: Transition): void {
+  #report({ owner, type, reason, message, line: logMessage, keys }: Transition): void {
     const service = owner && objectKey(owner);
-    this.#log?.write(type === 'Warning' ? 'warn' : 'info', line, { service, ...keys });
+    this.#log?.write(type === 'Warning' ? 'warn' : 'info', logMessage, { service, ...keys });
     if (message !== undefined) this.#add({ type, service: owner, reason, message });
   }
 
@@ -103,10 +103,15 @@ export class EventLog {
     }
     for (const [entry, drain] of endedDrains) {
       if (this.#unreportedDrains.delete(entry) || before === undefined) continue;
-      const isBack = after.host.table.get(drain.service)?.realServers.has(drain.realServer) === true;
-      if (isBack && isDown(drain, before)) continue;
-      const isLate = this.#clock.wallMs() >= drain.deadlineMs;
-      this.#report(describeDrainEnd(drain, this.ownerOf(drain.service, before), { isBack, isLate }));
+      const isBackInKernel = after.host.table.get(drain.service)?.realServers.has(drain.realServer) === true;
+      if (isBackInKernel && isDown(drain, before)) continue;
+      const isPastDeadline = this.#clock.wallMs() >= drain.deadlineMs;
+      this.#report(
+        describeDrainEnd(drain, this.ownerOf(drain.service, before), {
+          isBack: isBackInKernel,
+          isLate: isPastDeadline,
+        }),
+      );
     }
     this.#drainOwners = owners;
   }

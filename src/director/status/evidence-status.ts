@@ -11,9 +11,9 @@ import { findDownPorts } from './port-faults.ts';
 import type { ReconcileResult } from './status-parts.ts';
 
 /** The reasons of the director's condition `ClientsServed`. `ClientsFailing` only repeats the problems of services. */
-export const clientsFailing = 'ClientsFailing';
-export const conntrackFull = 'ConntrackFull';
-export const notObserved = 'NotObserved';
+export const clientsFailingReason = 'ClientsFailing';
+export const conntrackFullReason = 'ConntrackFull';
+export const notObservedReason = 'NotObserved';
 
 /** Whether the reason says that clients of a real server fail, such as `ConnectionsRefused`. */
 export function isEvidenceReason(reason: string): boolean {
@@ -30,7 +30,7 @@ export function describeClientsServed({
   samplingProblem,
 }: Evidence): UndatedCondition<'ClientsServed'> | undefined {
   const failed = { type: 'ClientsServed', status: 'False' } as const;
-  if (isConntrackFull) return { ...failed, reason: conntrackFull, message: conntrackFullMessage };
+  if (isConntrackFull) return { ...failed, reason: conntrackFullReason, message: conntrackFullMessage };
   const [first] = services;
   if (first === undefined)
     return samplingProblem === undefined
@@ -38,11 +38,11 @@ export function describeClientsServed({
       : {
           ...failed,
           status: 'Unknown',
-          reason: notObserved,
+          reason: notObservedReason,
           message: describeSamplingProblem(samplingProblem),
         };
   const more = services.size > 1 ? ' Clients of other VirtualServices fail too.' : '';
-  return { ...failed, reason: clientsFailing, message: `${first[0]}: ${first[1].message}${more}` };
+  return { ...failed, reason: clientsFailingReason, message: `${first[0]}: ${first[1].message}${more}` };
 }
 
 /**
@@ -81,17 +81,17 @@ export function withEvidence(status: VirtualServiceStatus, reconcile: ReconcileR
   const { evidence = noEvidence } = reconcile;
   const name = formatObjectRef(status.object);
   // `provenBy` says what has shown that the service serves clients: their traffic, or a probe through the VIP.
-  const proven = { ...status, provenBy: evidence.proofs.get(name) ?? 'None' };
+  const statusWithProof = { ...status, provenBy: evidence.proofs.get(name) ?? 'None' };
   const fault = evidence.services.get(name);
-  if (!status.ready) return proven;
+  if (!status.ready) return statusWithProof;
   // If only some ports of the service are down, the service stays ready.
   if (fault?.isOutage === true && !findDownPorts(reconcile).has(name))
-    return { ...proven, ready: false, reason: fault.reason, message: fault.message };
+    return { ...statusWithProof, ready: false, reason: fault.reason, message: fault.message };
   // Failing clients come first, because "2 of 3 real servers are up" suggests that they are served.
   if (fault !== undefined && status.reason === 'Degraded')
-    return { ...proven, message: `${fault.message} ${status.message}` };
+    return { ...statusWithProof, message: `${fault.message} ${status.message}` };
   const message = fault?.message ?? (evidence.isConntrackFull ? conntrackFullMessage : undefined);
   return message === undefined || status.reason !== 'Serving'
-    ? proven
-    : { ...proven, reason: 'Degraded', message };
+    ? statusWithProof
+    : { ...statusWithProof, reason: 'Degraded', message };
 }

@@ -19,9 +19,9 @@ export function adviseOnMissingSubnets(
   failover: FailoverState | undefined,
   hasCluster: boolean,
 ): readonly VipFault[] {
-  // `vipsOutsideSubnets` are the VIPs in whose subnet this director has no address, while another has. `distantPeers`
-  // are the other directors that lack a subnet which this one has.
-  const { vipsOutsideSubnets = [], distantPeers = [], groups = [] } = failover ?? {};
+  // `vipsOutsideSubnets` are the VIPs in whose subnet this director has no address, while another has.
+  // `peersOutsideSubnets` are the other directors that lack a subnet which this one has.
+  const { vipsOutsideSubnets = [], distantPeers: peersOutsideSubnets = [], groups = [] } = failover ?? {};
   const heldVips = new Set(
     vipsOutsideSubnets.length === 0 ? [] : groups.flatMap(({ isMaster, vips }) => (isMaster ? vips : [])),
   );
@@ -45,7 +45,9 @@ export function adviseOnMissingSubnets(
         ),
   );
   const peersOfVip = Map.groupBy(
-    hasCluster ? [] : distantPeers.flatMap(({ director, vips }) => vips.map((ip) => ({ ip, director }))),
+    hasCluster
+      ? []
+      : peersOutsideSubnets.flatMap(({ director, vips }) => vips.map((ip) => ({ ip, director }))),
     ({ ip }) => ip,
   );
   const peerWarnings = [...peersOfVip].map(([ip, peers]) =>

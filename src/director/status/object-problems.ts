@@ -5,9 +5,9 @@ import { reportVipFaults } from '#plan';
 import { canServeDespite } from '../health/describe-degradation.ts';
 import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
 import type { ProblemStatus } from '../source/desired-source.ts';
-import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
+import { describeMissingLinks, findAddressesWithoutLink, noLinkReason } from './dead-links.ts';
 import type { EmptyReason } from './empty-services.ts';
-import { findDownPorts, listFailedServerChanges, ownersOfVip } from './port-faults.ts';
+import { findDownPorts, listFailedServerChanges, ownersOfUnboundVip } from './port-faults.ts';
 import { collectProblems, listServerErrors, summarizeHealth, type ReconcileResult } from './status-parts.ts';
 import { describeVirtualServices, noRealServers } from './virtual-service-status.ts';
 
@@ -42,7 +42,7 @@ export function groupProblems(
     ...serverFaults.filter(({ isClosed }) => isClosed),
   ];
   const objectsWithErrors = new Set(errors.map(({ object }) => object));
-  const withoutLink = [...listVipsWithoutLink(reconcile), ...listBehindDeadLinks(reconcile)];
+  const withoutLink = [...listVipsWithoutLink(reconcile), ...listServicesBehindDeadLinks(reconcile)];
   const { Unused: unused = [], NoServers: withoutServers = [] } = listEmptyServices(reconcile);
   return {
     refused: orderFairly([...errors, ...withoutLink.filter(({ object }) => !objectsWithErrors.has(object))]),
@@ -79,7 +79,7 @@ function orderFairly(problems: readonly DirectorRejection[]): readonly DirectorR
 
 function listUnboundVipErrors({ failures, desired }: ReconcileResult): readonly DirectorRejection[] {
   return [...failures.values()].flatMap((failure) =>
-    ownersOfVip(failure, desired).map((owner) => ({
+    ownersOfUnboundVip(failure, desired).map((owner) => ({
       object: formatObjectRef(owner),
       reason: failure.error.code,
       message: failure.error.message,
@@ -93,7 +93,7 @@ function listVipsWithoutLink(reconcile: ReconcileResult): readonly DirectorRejec
     [...findAddressesWithoutLink(reconcile)].map(([ip, device]) => ({
       ip,
       severity: 'error',
-      reason: noLink,
+      reason: noLinkReason,
       message: describeMissingLinks([[ip, device]]),
     })),
   ).map((rejection) => ({ ...rejection, object: formatObjectRef(rejection.object) }));
@@ -124,7 +124,7 @@ function listEmptyServices(
 }
 
 /** Lists the VirtualServices whose real servers are all behind an interface without a link. */
-function listBehindDeadLinks(reconcile: ReconcileResult): readonly DirectorRejection[] {
+function listServicesBehindDeadLinks(reconcile: ReconcileResult): readonly DirectorRejection[] {
   const deadLinkTo = createDeadLinkFinder(reconcile.host);
   const affectedServices = new Set<string>();
   for (const { owner, realServers } of reconcile.desired.services.values())
@@ -138,6 +138,6 @@ function listBehindDeadLinks(reconcile: ReconcileResult): readonly DirectorRejec
     affectedServices.has(objectKey(metadata)),
   );
   return describeVirtualServices(reconcile, resources).flatMap((status) =>
-    status.reason === noLink ? { ...status, object: formatObjectRef(status.object) } : [],
+    status.reason === noLinkReason ? { ...status, object: formatObjectRef(status.object) } : [],
   );
 }

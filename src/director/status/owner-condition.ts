@@ -1,7 +1,7 @@
 import { withRankReason, type UndatedCondition } from '#api';
 import { formatErrorForUser, type IpAddress, type Reason } from '#base';
 import { formatVips } from '#failover';
-import type { SharingState } from '../host/shared-connections.ts';
+import type { VipSharingState } from '../host/shared-connections.ts';
 import { listContestedGateways, type ReconcileResult } from './status-parts.ts';
 
 type ReasonAndMessage = readonly [reason: Reason, message: string];
@@ -12,11 +12,11 @@ const splitBrainHint =
 
 /**
  * Returns the condition `Owner`, which is True while this director is a VRRP master. It states only what this director
- * has observed. `contested` lists the addresses that other hosts hold too, or instead of this director.
+ * has observed. `contestedVips` lists the addresses that other hosts hold too, or instead of this director.
  */
 export function describeOwner(
-  failover: SharingState,
-  { contested }: Pick<ReconcileResult, 'contested'>,
+  failover: VipSharingState,
+  { contestedVips }: Pick<ReconcileResult, 'contestedVips'>,
 ): UndatedCondition<'Owner'> {
   const { problem, groups, isMaster } = failover;
   const condition = (
@@ -34,13 +34,16 @@ export function describeOwner(
       'NotAllowed',
       'AddressPools let only other directors have their addresses (announce.l2.allowedNodes).',
     ]);
-  const [reason, message] = isMaster ? describeMaster(failover, contested) : describeVrrpBackup(failover);
+  const [reason, message] = isMaster ? describeMaster(failover, contestedVips) : describeVrrpBackup(failover);
   return condition(isMaster ? 'True' : 'False', [reason, withRankReason(message, failover.rankReason)]);
 }
 
-function describeMaster(failover: SharingState, contested: ReconcileResult['contested']): ReasonAndMessage {
+function describeMaster(
+  failover: VipSharingState,
+  contestedVips: ReconcileResult['contestedVips'],
+): ReasonAndMessage {
   const heldVips = formatVips(failover.groups.flatMap((group) => (group.isMaster ? group.vips : [])));
-  const gateways = listContestedGateways({ contested, failover });
+  const gateways = listContestedGateways({ contestedVips, failover });
   if (failover.hasSplitBrain)
     return [
       'TwoOwners',
@@ -72,24 +75,24 @@ function describeMaster(failover: SharingState, contested: ReconcileResult['cont
 function describeVrrpBackup({
   deadVrrpDevice,
   heldWithoutAdverts,
-  isDecided,
-  hasLeft,
+  isDecided: isElectionDecided,
+  hasLeft: hasLeftElection,
   canServe,
-}: SharingState): ReasonAndMessage {
+}: VipSharingState): ReasonAndMessage {
   if (deadVrrpDevice !== undefined)
     return [
       'NoElection',
       `${deadVrrpDevice} has no link, so this director takes no part in the election, and does not know whether ` +
         'another one has the virtual addresses.',
     ];
-  if (hasLeft)
+  if (hasLeftElection)
     return [
       'NoElection',
       'A tracked script with weight 0 fails, so this director takes no part in the election.',
     ];
   if (heldWithoutAdverts.length > 0) return ['NoAdverts', describeMissingAdverts(heldWithoutAdverts)];
   // `isDecided` means that keepalived has listened for so long that it would be master if it heard no adverts.
-  if (!isDecided) return ['Electing', 'This director is listening for the adverts of a master.'];
+  if (!isElectionDecided) return ['Electing', 'This director is listening for the adverts of a master.'];
   const role = canServe
     ? 'This one takes over when that one fails.'
     : 'This one cannot serve, and takes over only if no other is left.';

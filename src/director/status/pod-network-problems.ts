@@ -11,7 +11,7 @@ const warning = {
   reason: 'NftablesNeeded',
 } as const;
 
-const acceptedTooEarly: ProblemStatus = {
+const acceptedTooEarlyWarning: ProblemStatus = {
   ...warning,
   message:
     'Open connections can break when a VIP moves, or on their way to a transparent cache: another program accepts ' +
@@ -19,7 +19,7 @@ const acceptedTooEarly: ProblemStatus = {
     'For Calico, set iptablesMangleAllowAction: Return in the FelixConfiguration.',
 };
 
-const markedOverlay: ProblemStatus = {
+const overlayLoopWarning: ProblemStatus = {
   ...warning,
   message:
     'Packets of grouped ports and port ranges can loop in the overlay network, because this kernel lacks the ' +
@@ -30,7 +30,7 @@ const markedOverlay: ProblemStatus = {
  * Finds the problems that a pod network causes if the kernel has rejected chains of our nftables table
  * (`refusedChains`). The chains `kept-connections` and `intercepted` mark packets that a pod network has accepted
  * before our iptables rules. `spent-marks` clears our marks, so that an overlay does not copy them to its outer packet.
- * Each problem keeps its identity.
+ * Every call returns the same object for the same problem.
  */
 export function findPodNetworkProblems({
   refusedChains = [],
@@ -39,18 +39,22 @@ export function findPodNetworkProblems({
 }: HostState): readonly ProblemStatus[] {
   const cannotRestoreMarks =
     refusedChains.includes('kept-connections') || refusedChains.includes('intercepted');
+  // The trait `marked` means that a service of some VIP is selected by a firewall mark.
   const cannotClearMarks =
     refusedChains.includes('spent-marks') &&
     packetRules !== undefined &&
     hasTrait(packetRules, 'marked') &&
     links.some(({ kind }) => kind === 'vxlan' || kind === 'geneve');
-  return [...(cannotRestoreMarks ? [acceptedTooEarly] : []), ...(cannotClearMarks ? [markedOverlay] : [])];
+  return [
+    ...(cannotRestoreMarks ? [acceptedTooEarlyWarning] : []),
+    ...(cannotClearMarks ? [overlayLoopWarning] : []),
+  ];
 }
 
 /**
- * Warns if a pod bridge may be mistaken for an uplink, which a director can tell apart only by the Nodes' `podCIDRs`.
- * Packets from an uplink bypass kube-proxy, so IPVS would send the bridge's pods to another node. The master would then
- * drop that node's response, because it has the VIP as its source.
+ * Warns if a pod bridge may be mistaken for an uplink. A director tells them apart only by the Nodes' `podCIDRs`.
+ * Packets from an uplink bypass kube-proxy, so IPVS would send the connections of the bridge's pods to another node.
+ * That node responds with the VIP as its source address. The master holds the VIP itself, and so drops the response.
  */
 export function adviseOnUnknownPodNetwork(
   desired: DesiredState,

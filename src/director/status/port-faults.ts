@@ -1,4 +1,4 @@
-/** The faults of single IPVS services, in terms of their VirtualServices. */
+/** A fault of some IPVS services, which is reported for the VirtualService that owns them. */
 import { formatObjectRef, type ObjectRef } from '#api';
 import { formatErrorForUser, memoize, type Problem } from '#base';
 import { formatVirtualServiceKey } from '#ipvs/pure';
@@ -29,7 +29,8 @@ export const findDownPorts = memoize((reconcile: ReconcileResult): ReadonlyMap<s
   const down = new Set(failed.map(({ service }) => service));
   const faults = new Map<string, PortFault>();
   if (down.size === 0) return faults;
-  // A port that waits for its first probe has not failed, and a deployment should wait for it.
+  // A port whose servers wait for their first probe (`NotAskedYet`) has not failed, and a deployment should wait for
+  // it.
   const starting = new Set(
     failing.flatMap(({ service, reason }) => (reason === 'NotAskedYet' ? service : [])),
   );
@@ -78,7 +79,7 @@ export function listFailedServerChanges({
 }
 
 /** The objects with services on a virtual address that could not be added to its interface. */
-export function ownersOfVip({ change }: ChangeFailure, desired: DesiredState): readonly ObjectRef[] {
+export function ownersOfUnboundVip({ change }: ChangeFailure, desired: DesiredState): readonly ObjectRef[] {
   if (change.type !== 'bindVip') return [];
   const owners = new Map<string, ObjectRef>();
   const { vip } = change.binding;

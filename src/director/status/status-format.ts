@@ -2,7 +2,7 @@ import type { BgpSessionStatus, ObjectRef } from '#api';
 import { stored, type StoredFormat } from '#runtime';
 import type { ProblemStatus, SourceStatus } from '../source/desired-source.ts';
 import type {
-  Attributed,
+  WithVirtualService,
   DirectorCondition,
   DirectorCounters,
   DirectorStatus,
@@ -15,6 +15,9 @@ import type {
   WeightsStatus,
 } from './director-status.ts';
 
+/**
+ * `stored` has the schema builders for state files. `name()` accepts any string, for a union of names that may grow.
+ */
 const { flag, list, name, number, object, oneOf, optional, text } = stored;
 
 const condition = object<DirectorCondition>({
@@ -48,7 +51,7 @@ const virtualService = object<VirtualServiceStatus>({
   weights: optional(weights),
 });
 
-const drain = object<DrainStatus & Attributed>({
+const drain = object<DrainStatus & WithVirtualService>({
   virtualService: optional(text),
   service: text,
   realServer: text,
@@ -60,7 +63,7 @@ const drain = object<DrainStatus & Attributed>({
   deadline: text,
 });
 
-const problem = object<ProblemStatus & Attributed>({
+const problem = object<ProblemStatus & WithVirtualService>({
   virtualService: optional(text),
   where: text,
   object: optional(text),
@@ -120,7 +123,7 @@ export const statusFormat: StoredFormat<DirectorStatus> = {
     virtualServices: list(virtualService),
     drains: list(drain),
     failing: list(
-      object<FailingStatus & Attributed>({
+      object<FailingStatus & WithVirtualService>({
         virtualService: optional(text),
         service: text,
         realServer: text,

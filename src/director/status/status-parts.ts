@@ -11,26 +11,31 @@ import {
 import type { ApplyResult, ChangeFailure } from '../host/apply.ts';
 import type {
   DesiredSource,
-  DesiredView,
+  SourceSnapshot,
   ObservedVersions,
   ProblemStatus,
 } from '../source/desired-source.ts';
 import type { Evidence } from '../evidence/evidence.ts';
 import type { HealthState } from '../health/director-health.ts';
-import type { SharingState } from '../host/shared-connections.ts';
+import type { VipSharingState } from '../host/shared-connections.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { Ledger } from '../state/ledger.ts';
 import type { MaintenanceProgress } from '../state/maintenance.ts';
 import { listBgpProblems } from './bgp-status.ts';
-import { maxListLength, type Attributed, type DrainStatus, type FailingStatus } from './director-status.ts';
+import {
+  maxListLength,
+  type WithVirtualService,
+  type DrainStatus,
+  type FailingStatus,
+} from './director-status.ts';
 import type { EmptyReason } from './empty-services.ts';
 
 /** The result of a reconcile, from which statuses and metrics are derived. */
 export interface ReconcileResult {
   /** Why the director leaves its clients to the others. */
-  readonly unfit?: Problem | undefined;
+  readonly unfitReason?: Problem | undefined;
   /** The objects as their source has supplied them. */
-  readonly view: DesiredView;
+  readonly sourceSnapshot: SourceSnapshot;
   /** The object versions that are fully programmed in the kernel; see `ProgrammedVersions`. */
   readonly programmed: ObservedVersions;
   readonly desired: DesiredState;
@@ -40,22 +45,23 @@ export interface ReconcileResult {
   readonly emptyServices: ReadonlyMap<string, EmptyReason>;
   readonly ledger: Ledger;
   /** The changes that were sent to the kernel, and what became of them. */
-  readonly result: ApplyResult;
+  readonly applyResult: ApplyResult;
   readonly failures: ReadonlyMap<string, ChangeFailure>;
   /** The VIPs that other hosts hold, in addition to or instead of this director. */
-  readonly contested: readonly ContestedVip[];
+  readonly contestedVips: readonly ContestedVip[];
   /** Describes another program that modifies this director's entries, if there is one. */
   readonly conflictingWriter: string | undefined;
   /** Why a bound VIP could not be announced by ARP or NDP. */
   readonly announcementProblem: LvsError | undefined;
   /** Undefined if this director does not share its VIPs. */
-  readonly failover?: SharingState | undefined;
+  readonly failover?: VipSharingState | undefined;
   /** Undefined if BGP is not in use. */
   readonly bgp?: BgpState | undefined;
   /** Settings of the director's configuration that do not take effect as they are written. */
-  readonly settings?: readonly ProblemStatus[] | undefined;
+  readonly settingProblems?: readonly ProblemStatus[] | undefined;
   /** The progress of the current maintenance, if any. */
   readonly maintenance: MaintenanceProgress | undefined;
+  /** Returns where a field of an object is written in the source, for messages. */
   readonly locate: DesiredSource['locate'];
   /** What traffic shows about the services. `StatusReporter` adds it, because no reconcile reads it. */
   readonly evidence?: Evidence | undefined;
@@ -65,10 +71,18 @@ export interface ReconcileResult {
 export function collectProblems(
   reconcile: Pick<
     ReconcileResult,
-    'view' | 'desired' | 'failures' | 'health' | 'locate' | 'contested' | 'failover' | 'bgp' | 'settings'
+    | 'sourceSnapshot'
+    | 'desired'
+    | 'failures'
+    | 'health'
+    | 'locate'
+    | 'contestedVips'
+    | 'failover'
+    | 'bgp'
+    | 'settingProblems'
   >,
 ): readonly ProblemStatus[] {
-  const { view, desired, failures, health, locate } = reconcile;
+  const { sourceSnapshot, desired, failures, health, locate } = reconcile;
   const rejections = desired.rejections.map((rejection) => ({
     where: locate(rejection.object, rejection.path) ?? formatObjectRef(rejection.object),
     object: formatObjectRef(rejection.object),
@@ -100,25 +114,25 @@ export function collectProblems(
       'so some replies from real servers go to that host. Remove the address from one of the two.',
   }));
   return [
-    ...view.problems,
+    ...sourceSnapshot.problems,
     ...rejections,
     ...checkProblems,
     ...kernelErrors,
     ...gateways,
     ...describeSyncProblem(reconcile),
     ...listBgpProblems(reconcile.bgp, locate),
-    ...(reconcile.settings ?? []),
+    ...(reconcile.settingProblems ?? []),
   ];
 }
 
 /** Adds its VirtualService to each problem of a VirtualService or RealServer. */
 export function attributeProblems(
   problems: readonly ProblemStatus[],
-  { view }: Pick<ReconcileResult, 'view'>,
-): readonly (ProblemStatus & Attributed)[] {
+  { sourceSnapshot }: Pick<ReconcileResult, 'sourceSnapshot'>,
+): readonly (ProblemStatus & WithVirtualService)[] {
   if (problems.length === 0) return problems;
   const owners = new Map(
-    view.resources.realServers.map((realServer) => [
+    sourceSnapshot.resources.realServers.map((realServer) => [
       formatObjectRef(objectRefOf(realServer)),
       virtualServiceKeyOf(realServer),
     ]),
@@ -132,7 +146,7 @@ export function attributeProblems(
 
 /** The errors of RealServers, with their VirtualServices. */
 export const listServerErrors = memoize(
-  (reconcile: ReconcileResult): readonly (ProblemStatus & Attributed)[] => {
+  (reconcile: ReconcileResult): readonly (ProblemStatus & WithVirtualService)[] => {
     const errors = collectProblems(reconcile).filter(
       ({ object, severity }) => severity === 'error' && object?.startsWith('RealServer '),
     );
@@ -151,10 +165,10 @@ function describeSyncProblem({ failover }: Pick<ReconcileResult, 'failover'>): r
  * claims.
  */
 export function listContestedGateways({
-  contested,
+  contestedVips,
   failover,
-}: Pick<ReconcileResult, 'contested' | 'failover'>): readonly ContestedVip[] {
-  return contested.filter(({ ip }) => failover?.gatewayAddresses.includes(ip) === true);
+}: Pick<ReconcileResult, 'contestedVips' | 'failover'>): readonly ContestedVip[] {
+  return contestedVips.filter(({ ip }) => failover?.gatewayAddresses.includes(ip) === true);
 }
 
 /** Lists the draining real servers, at most `maxLength`. */
@@ -189,8 +203,8 @@ export function describeFailing(
   { health }: Pick<ReconcileResult, 'health'>,
   maxLength = maxListLength,
   /**
-   * For `Cluster`, a cause is included only if the server is a pod of the tenant itself, because other tenants may be
-   * allowed to read Director objects.
+   * Who reads the list. For `Cluster`, the cause of a failure is included only if the server is a pod of the service's
+   * own tenant, because other tenants may be allowed to read Director objects.
    */
   reader: 'Host' | 'Cluster' = 'Host',
 ): readonly FailingStatus[] {
@@ -214,12 +228,12 @@ const sumRealServers = createMapSum(({ realServers, isForProbes }: DesiredVirtua
   isForProbes === true ? 0 : realServers.size,
 );
 
-/** Counts the services for clients, without those for probes. */
+/** Counts the IPVS services for clients. Those that only forward health probes to one real server are left out. */
 export function countServices(desired: DesiredState): number {
   return sumServices(desired.services);
 }
 
-/** Counts the real servers of the services for clients, without those for probes. */
+/** Counts the real servers of the services that `countServices` counts. */
 export function countRealServers(desired: DesiredState): number {
   return sumRealServers(desired.services);
 }

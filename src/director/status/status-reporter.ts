@@ -45,8 +45,11 @@ export interface StatusReporterOptions {
   readonly transitionLog?: TransitionLog;
   /** Gets the newest status, at most once a second. @returns whether it was written */
   write(status: DirectorStatus): boolean;
-  /** Called after each reconcile to confirm that the last status is still current. */
-  readonly confirm?: () => void;
+  /**
+   * Called after each reconcile to confirm that the last status is still current. Readers take a status for stale if it
+   * is not confirmed.
+   */
+  readonly confirmStatusIsCurrent?: () => void;
   /** The interval between reconciles when nothing changes. @default 1 */
   readonly reconcileSeconds?: number;
   /** Gets the same data at the same time, to report it in another form. */
@@ -106,7 +109,7 @@ export class StatusReporter {
   #heldRemovals: DirectorStatus['held'];
   readonly #writer = new DelayedWriter<void>({
     write: () => this.#write(),
-    delays: () => ({ quietMs: this.#quietMs, longestMs: minIntervalMs }),
+    delays: () => ({ quietMs: this.#quietMs, maxDelayMs: minIntervalMs }),
   });
   #lastWriteMs = Number.NEGATIVE_INFINITY;
   #lastNewVipMs = Number.NEGATIVE_INFINITY;
@@ -134,21 +137,21 @@ export class StatusReporter {
   }
 
   /** Must be called after each reconcile, even one that changed nothing. */
-  confirm(): void {
-    this.#options.confirm?.();
+  confirmStatusIsCurrent(): void {
+    this.#options.confirmStatusIsCurrent?.();
   }
 
   update(reconcile: ReconcileResult): void {
     this.#events.compare(this.#lastReconcile, reconcile);
     this.#lastReconcile = { ...reconcile, evidence: this.#lastReconcile?.evidence ?? noEvidence };
-    const { result } = reconcile;
+    const { applyResult } = reconcile;
     this.#counters = {
       passes: this.#counters.passes + 1,
-      changes: this.#counters.changes + result.applied.length,
-      driftRepairs: this.#counters.driftRepairs + result.applied.filter(isRepair).length,
-      refusedOperations: this.#counters.refusedOperations + result.failures.length,
+      changes: this.#counters.changes + applyResult.applied.length,
+      driftRepairs: this.#counters.driftRepairs + applyResult.applied.filter(isRepair).length,
+      refusedOperations: this.#counters.refusedOperations + applyResult.failures.length,
     };
-    const entries = reconcile.view.heldRemovals;
+    const entries = reconcile.sourceSnapshot.heldRemovals;
     this.#heldRemovals =
       entries === 0
         ? undefined
@@ -160,7 +163,10 @@ export class StatusReporter {
     for (const type of Object.keys(conditionRules))
       this.#applyRule(type as keyof typeof conditionRules, this.#lastReconcile);
     this.#writer.writeSoon();
-    if (reconcile.view.cluster !== undefined && result.applied.some(({ type }) => type === 'bindVip'))
+    if (
+      reconcile.sourceSnapshot.cluster !== undefined &&
+      applyResult.applied.some(({ type }) => type === 'bindVip')
+    )
       this.#reportNewVip();
   }
 
@@ -195,7 +201,7 @@ export class StatusReporter {
     this.#writer.writeSoon();
   }
 
-  recordLedger(error: unknown): void {
+  recordLedgerWrite(error: unknown): void {
     if (error === undefined)
       this.#set('LedgerWritten', 'True', 'Written', 'The state file is written to disk.');
     else {
@@ -260,7 +266,7 @@ export class StatusReporter {
     maxLength: number,
     explainWeights?: StatusReporterOptions['explainWeights'],
   ): DirectorStatus {
-    const { view, desired, host, ledger } = reconcile;
+    const { sourceSnapshot, desired, host, ledger } = reconcile;
     const {
       address,
       peers,
@@ -282,7 +288,7 @@ export class StatusReporter {
       ),
       ...(this.#options.listPeerProblems?.() ?? []),
     ];
-    const listedServices = view.resources.virtualServices.slice(0, maxLength);
+    const listedServices = sourceSnapshot.resources.virtualServices.slice(0, maxLength);
     const withVirtualService = <Entry extends { readonly service: string }>(entry: Entry) => {
       const owner = this.#events.ownerOf(entry.service, reconcile);
       return { ...entry, virtualService: owner && objectKey(owner) };
@@ -297,7 +303,7 @@ export class StatusReporter {
       pidNamespace,
       kernel: this.#options.kernel,
       conditions: this.#conditions,
-      source: view.status,
+      source: sourceSnapshot.status,
       virtualServices: describeVirtualServices(reconcile, listedServices).map((status) =>
         withWeights(withEvidence(status, reconcile), explainWeights?.(objectKey(status.object))),
       ),
@@ -311,7 +317,7 @@ export class StatusReporter {
       bgpSessions: reconcile.bgp?.sessions,
       drainedServers: drainedServers.length === 0 ? undefined : drainedServers,
       counts: {
-        virtualServices: view.resources.virtualServices.length,
+        virtualServices: sourceSnapshot.resources.virtualServices.length,
         services: countServices(desired),
         realServers: countRealServers(desired),
         drains: ledger.drains.length,

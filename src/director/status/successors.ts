@@ -4,7 +4,7 @@ import { canServeDespite } from '../health/describe-degradation.ts';
 import type { PeerStatus } from './director-status.ts';
 import { summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
-/** Names are cut, so that a report fits into one packet. */
+/** The names of objects are cut, so that a director's report to its peers fits into one packet. */
 const maxNameLength = 80;
 
 /** Names the objects that this director rejects, or for which it has no working servers. */

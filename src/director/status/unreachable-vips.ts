@@ -1,13 +1,13 @@
 import type { Caches } from '#base';
 import { findUnannouncedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
 import type { HostState } from '../host/host-state.ts';
-import type { SharingState } from '../host/shared-connections.ts';
+import type { VipSharingState } from '../host/shared-connections.ts';
 import { adviseOnUnnumberedLinks } from './unnumbered-links.ts';
 
 /** Reports the VirtualServices with a VIP for which no director may reply to ARP or neighbour solicitations. */
-export function rejectUnreachableVips(
+export function reportUnreachableVips(
   desired: DesiredState,
-  failover: SharingState | undefined,
+  failover: VipSharingState | undefined,
   { links, addresses, uplinkHistory: { uplinks } }: HostState,
   caches: Caches,
 ): readonly Rejection[] {

@@ -12,9 +12,9 @@ import type { WeightsExplanation } from '#weight-pools';
 import { canServeDespite, describeDegradation, isWorse } from '../health/describe-degradation.ts';
 import { createDeadLinkFinder } from '../host/uplink-monitor.ts';
 import { findBgpProblem } from './bgp-status.ts';
-import { describeMissingLinks, findAddressesWithoutLink, noLink } from './dead-links.ts';
+import { describeMissingLinks, findAddressesWithoutLink, noLinkReason } from './dead-links.ts';
 import { maxListLength, type VirtualServiceStatus } from './director-status.ts';
-import { findDownPorts, listFailedServerChanges, ownersOfVip } from './port-faults.ts';
+import { findDownPorts, listFailedServerChanges, ownersOfUnboundVip } from './port-faults.ts';
 import { listServerErrors, summarizeHealth, type ReconcileResult } from './status-parts.ts';
 
 /** Returns the status of each of these VirtualServices after a reconcile. */
@@ -48,6 +48,7 @@ interface StatusParts {
   readonly addresses: Set<IpAddress>;
   /** The destination networks of a service that has those instead of VIPs. */
   networks?: readonly string[];
+  // Set if its address is this director's own node address, so that no other director can take its clients.
   isOnNode?: true;
   // The number of real servers with a weight above 0.
   serving: number;
@@ -56,8 +57,9 @@ interface StatusParts {
   // The number of real servers with weight 0.
   quiesced: number;
   failing: number;
-  // The worst of its IPVS services with failing servers.
+  // Of its IPVS services with failing servers, the one whose health is worst.
   degradation: DegradedService | undefined;
+  // The first fault that keeps the whole VirtualService from serving.
   problem: Problem | undefined;
   /** Describes a partial fault. */
   warning?: string | undefined;
@@ -125,6 +127,7 @@ function gatherStatusParts(
   return byOwner;
 }
 
+/** The warnings of the plan that make a VirtualService `Degraded`. */
 const degradingReasons: ReadonlySet<Reason> = new Set([
   'PortWithoutServers',
   'FirewallClosed',
@@ -145,7 +148,7 @@ function addRejections(reconcile: ReconcileResult, byOwner: ReadonlyMap<string, 
   for (const failure of reconcile.failures.values()) {
     const problem = { reason: failure.error.code, message: formatErrorForUser(failure.error) };
     for (const owner of failure.owner === undefined
-      ? ownersOfVip(failure, reconcile.desired)
+      ? ownersOfUnboundVip(failure, reconcile.desired)
       : [failure.owner])
       add(formatObjectRef(owner), problem, true);
   }
@@ -164,9 +167,12 @@ function findNetworkProblem(
   { failover }: ReconcileResult,
 ): StatusParts['problem'] {
   const affected = withoutLink.filter(([vip]) => addresses.has(vip));
-  if (affected.length > 0) return { reason: noLink, message: describeMissingLinks(affected) };
+  if (affected.length > 0) return { reason: noLinkReason, message: describeMissingLinks(affected) };
   if (serving > 0 && deadLinks.length === serving)
-    return { reason: noLink, message: `${deadLinks[0]} has no link, so no real server can be reached.` };
+    return {
+      reason: noLinkReason,
+      message: `${deadLinks[0]} has no link, so no real server can be reached.`,
+    };
   if (failover?.problem === undefined) return undefined;
   // `vipsNotHeld` are the shared VIPs that this host does not hold while the VRRP election does not work.
   const isUnheld = failover.vipsNotHeld?.some((vip) => addresses.has(vip)) === true;
@@ -194,16 +200,17 @@ function describeVirtualService(
   const parts = byOwner.get(formatObjectRef(object));
   const serving = parts?.serving ?? 0;
   const isEmpty = serving === 0 || reconcile.emptyServices.has(formatObjectRef(object));
-  const isElsewhere =
+  const isOnOtherNode =
     parts?.addresses.size === 0 &&
     parts.networks === undefined &&
     reconcile.desired.acceptedServices.plans.has(objectKey(object));
   const degraded = (text: string | undefined): Problem | undefined =>
     text === undefined ? undefined : { reason: 'Degraded', message: text };
-  // The first reason that applies is reported. `findDownPorts` has the services on which some ports fail as a whole
-  // while others work, and `canServeDespite` says whether a service with this fault still serves clients.
+  // The first reason that applies is reported. `findDownPorts` lists the services that have a port that fails
+  // completely while their other ports work. `canServeDespite` says whether a service with this fault still serves
+  // clients.
   const { reason, message }: Problem = parts?.problem ??
-    (isElsewhere ? onOtherNode : undefined) ??
+    (isOnOtherNode ? onOtherNode : undefined) ??
     (parts?.isOnNode ? undefined : reconcile.maintenance && inMaintenance) ??
     degraded(findDownPorts(reconcile).get(formatObjectRef(object))?.message) ??
     (isEmpty && canServeDespite(parts?.degradation?.fault ?? 'Degraded') ? noRealServers : undefined) ??

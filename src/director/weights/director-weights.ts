@@ -18,7 +18,7 @@ export class DirectorWeights {
     const { virtualServices } = declared.accepted;
     if (this.#loop === undefined && virtualServices !== this.#lastVirtualServices) {
       this.#lastVirtualServices = virtualServices;
-      if (virtualServices.some(({ spec }) => followsLoadWithoutCluster(spec))) await this.#load();
+      if (virtualServices.some(({ spec }) => followsLoadWithoutCluster(spec))) await this.#importWeightLoop();
     }
     return this.#loop?.apply(declared, caches) ?? declared;
   }
@@ -41,7 +41,7 @@ export class DirectorWeights {
     this.#loop?.close();
   }
 
-  async #load(): Promise<void> {
+  async #importWeightLoop(): Promise<void> {
     try {
       const code = await import('./weight-loop.ts');
       this.#loop = new code.WeightLoop(this.#options);

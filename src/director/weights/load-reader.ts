@@ -42,7 +42,7 @@ export class LoadReader {
   /** The desired state with only those services that share a server with a pool. */
   #countedState: DesiredState | undefined;
   #pools: readonly WeightPool[] = [];
-  #index: PoolsByAddress = new Map();
+  #poolsByAddress: PoolsByAddress = new Map();
   #targets: ReturnType<typeof listReportTargets> = [];
 
   constructor(options: LoadReaderOptions) {
@@ -53,10 +53,12 @@ export class LoadReader {
     this.#reports = new ReportPoller({ clock, logger });
   }
 
-  /** Limits the reading of counters to the services that have one of these servers, because it costs CPU time. */
-  setDesired(desired: DesiredState, addresses: ReadonlySet<string>): void {
+  /**
+   * Limits the reading of counters to the services that have one of `serverAddresses`, because reading costs CPU time.
+   */
+  setDesired(desired: DesiredState, serverAddresses: ReadonlySet<string>): void {
     const services = [...desired.services].filter(([, { realServers }]) =>
-      [...realServers.values()].some(({ key }) => addresses.has(key.rip)),
+      [...realServers.values()].some(({ key }) => serverAddresses.has(key.rip)),
     );
     this.#countedState = { ...desired, services: new Map(services) };
   }
@@ -70,12 +72,12 @@ export class LoadReader {
   async read(pools: readonly WeightPool[]): Promise<OwnCounters> {
     const { health, clock } = this.#options;
     this.#pools = pools;
-    this.#index = indexPools(pools);
+    this.#poolsByAddress = indexPools(pools);
     this.#queryPrometheus(pools.filter(({ spec }) => metricsOf(spec.weightPolicy)?.source === 'Prometheus'));
     this.#pollServers(pools);
     const traffic = await this.#traffic.read();
-    const { recordOf } = health.readStats();
-    const counters = computeCounters('', { traffic, reports: this.#reports.reports, recordOf });
+    const { recordOf: probeRecordOf } = health.readStats();
+    const counters = computeCounters('', { traffic, reports: this.#reports.reports, probeRecordOf });
     const document = parseCounters(thisDirector, JSON.stringify(counters));
     this.#feedPools(thisDirector, document, clock.wallMs() - clock.monotonicMs());
     return counters;
@@ -101,7 +103,7 @@ export class LoadReader {
     // The directors of one `failover.directors` list are one sync group.
     const document = { ...counters, syncGroup: this.#options.host.failover?.syncGroup };
     const report = { director, document, offsetMs, takenAtMs: document.monotonicMs + offsetMs };
-    for (const [pool, readings] of toConnectionReadings(report, this.#index))
+    for (const [pool, readings] of toConnectionReadings(report, this.#poolsByAddress))
       pool.observeConnections(readings);
     if (document.reports.length === 0) return;
     for (const pool of this.#pools) pool.observeMetrics(reportedSamples(report, pool));

@@ -12,11 +12,14 @@ import type { CountersDocument as OwnCounters } from '../endpoint/counters-page.
 export interface WeightsMessage extends Pick<WeightBasis, 'isFromLoad' | 'reason'> {
   /** `namespace/name` */
   readonly virtualService: string;
-  /** Advised weights, which are computed from load and have a mean near 100. A server with 0 has none. */
+  /**
+   * Advised weights, which are computed from load and have a mean near 100. A weight of 0 means that the server has no
+   * advised weight.
+   */
   readonly weights: readonly (readonly [address: string, weight: number])[];
   /**
    * Set if the weights contain no slow start for new servers, so that each director applies its own ramp. Directors of
-   * 0.5.0 ramp only if it is set.
+   * release 0.5.0 ramp only if it is set.
    */
   readonly unramped?: true;
 }

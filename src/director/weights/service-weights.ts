@@ -5,13 +5,13 @@ import { advisedWeightUnit, advisedToKernelWeight, type AdvisedWeights, type Hea
 import { weightReasons } from '#weight';
 import { explainPool, WeightPool, type WeightsExplanation } from '#weight-pools';
 import type { WeightsMessage } from './peer-messages.ts';
-import { listServers, type ListedServer, type WeightedService } from './weighted-services.ts';
+import { listPoolServers, type ListedServer, type WeightedService } from './weighted-services.ts';
 
 /**
  * A server without an advised weight, such as one that has just recovered, starts with this part of its share, as in
  * the ramp of a weight policy.
  */
-const firstShare = 0.5;
+const initialShareFraction = 0.5;
 const meanWeight = 100;
 const maxKernelWeight = 65_535;
 
@@ -31,14 +31,14 @@ export class ServiceWeights {
   /** Undefined until weights are computed, and while they are copied. */
   #pool: WeightPool | undefined;
   #copiedMessage: (WeightsMessage & { readonly from: IpAddress; readonly atMs: number }) | undefined;
-  #forKernel: AdvisedWeights = { byAddress: new Map(), scale: 1, hasFixedGroupShares: true };
+  #kernelWeights: AdvisedWeights = { byAddress: new Map(), scale: 1, hasFixedGroupShares: true };
 
   /** Starts with the weights in the kernel, where 0 marks a server that failed before this process began. */
   constructor(service: WeightedService, table: IpvsTable) {
     const inKernel = (name: string, server: string): number | undefined =>
       table.get(name)?.realServers.get(server)?.config.weight;
     this.#service = service;
-    this.#servers = listServers(service, (name, server) => inKernel(name, server) !== 0);
+    this.#servers = listPoolServers(service, (name, server) => inKernel(name, server) !== 0);
     this.#serverAddresses = addressesOf(this.#servers);
     // The advised weight that corresponds to weight 1 in the kernel.
     const unit = advisedWeightUnit(service.spec.scheduler);
@@ -71,7 +71,7 @@ export class ServiceWeights {
   }
 
   /** A text that changes whenever the reason for the weights does. */
-  get summary(): string {
+  get reasonFingerprint(): string {
     return [
       this.#pool?.basis?.message,
       this.#pool?.fault?.message,
@@ -85,9 +85,9 @@ export class ServiceWeights {
     return this.#copiedMessage?.atMs ?? Number.NEGATIVE_INFINITY;
   }
 
-  /** The weights for the kernel as of the last `publish`. The object keeps its identity while they are the same. */
-  get forKernel(): AdvisedWeights {
-    return this.#forKernel;
+  /** The weights for the kernel as of the last `updateKernelWeights`. The object keeps its identity while they are the same. */
+  get kernelWeights(): AdvisedWeights {
+    return this.#kernelWeights;
   }
 
   /** Takes edits and the results of health checks. A server that recovers counts as new, so its weight rises slowly. */
@@ -95,7 +95,7 @@ export class ServiceWeights {
     if (service === this.#service && health === this.#health) return;
     this.#service = service;
     this.#health = health;
-    this.#servers = listServers(
+    this.#servers = listPoolServers(
       service,
       (name, server) => health.services.get(name)?.effective.realServers.get(server)?.config.weight !== 0,
     );
@@ -121,7 +121,7 @@ export class ServiceWeights {
     }
   }
 
-  copy(message: WeightsMessage, from: IpAddress, atMs: number): void {
+  copyFromPeer(message: WeightsMessage, from: IpAddress, atMs: number): void {
     this.#pool = undefined;
     this.#copiedMessage = { ...message, from, atMs };
     for (const [address, weight] of message.weights) {
@@ -148,8 +148,8 @@ export class ServiceWeights {
     };
   }
 
-  /** Updates `forKernel`. @returns whether it has changed */
-  publish(): boolean {
+  /** Updates `kernelWeights`. @returns whether it has changed */
+  updateKernelWeights(): boolean {
     const { spec } = this.#service;
     const { scheduler } = spec;
     const { weights, scale } = this.#completeWeights();
@@ -160,9 +160,9 @@ export class ServiceWeights {
       scale: scale / advisedWeightUnit(scheduler),
       hasFixedGroupShares: keepsGroupShares(spec),
     } as const;
-    const { byAddress: lastWeights, ...lastSettings } = this.#forKernel;
+    const { byAddress: lastWeights, ...lastSettings } = this.#kernelWeights;
     if (isEqualJson(settings, lastSettings) && isSameMap(byAddress, lastWeights)) return false;
-    this.#forKernel = { byAddress, ...settings };
+    this.#kernelWeights = { byAddress, ...settings };
     return true;
   }
 
@@ -195,7 +195,9 @@ export class ServiceWeights {
     }
     const scale = configured === 0 ? 1 : advised / configured;
     const factor =
-      serversWithAdvice.length > 0 && !isRampedByDirectors(this.#service.spec) ? firstShare * scale : scale;
+      serversWithAdvice.length > 0 && !isRampedByDirectors(this.#service.spec)
+        ? initialShareFraction * scale
+        : scale;
     const weights = weighted.map(
       ({ address, startWeight }) =>
         [address, this.#advisedWeights.get(address) ?? factor * startWeight] as const,

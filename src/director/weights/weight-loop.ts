@@ -21,14 +21,14 @@ export interface WeightLoopOptions extends LoadReaderOptions {
         /** Called when the kernel needs other weights. */
         readonly onWeights: () => void;
         /** Called when the reason for the weights of a VirtualService has changed. */
-        readonly onBasisChange: () => void;
+        readonly onReasonChange: () => void;
       }
     | undefined;
 }
 
-/** The kernel updates its counters every two seconds. */
+/** The load is read at this interval. The kernel updates its counters every two seconds. */
 const intervalMs = 1000;
-/** Weights that the master has not repeated for this long are computed here again. */
+/** If the master has not repeated its weights for this long, this director stops copying them and computes its own. */
 const copyLifetimeMs = 5000;
 /** After a larger step of the wall clock, earlier measurements do not fit later ones. */
 const clockJumpMs = 2000;
@@ -56,7 +56,7 @@ export class WeightLoop {
   /** The reasons for the weights of all services at the last tick, as one text that reveals a change. */
   #summaries = '';
   /** Why the last reading of the load has failed, if it has. */
-  #failure: string | undefined;
+  #loadReadFailure: string | undefined;
   #cancel: (() => void) | undefined;
 
   constructor(options: WeightLoopOptions) {
@@ -74,8 +74,8 @@ export class WeightLoop {
     this.#stateWithWeights ??= applyAdvisedWeights(
       declared,
       new Map(
-        [...this.#services.values()].flatMap(({ service, forKernel }) =>
-          [...service.services.keys()].map((name) => [name, forKernel] as const),
+        [...this.#services.values()].flatMap(({ service, kernelWeights }) =>
+          [...service.services.keys()].map((name) => [name, kernelWeights] as const),
         ),
       ),
       caches,
@@ -94,7 +94,7 @@ export class WeightLoop {
     const countingPeers = this.#options.running?.peers?.lastMessagesOf('counters').keys() ?? [];
     const peers = weights.service.reach === 'OnLink' ? [] : [...countingPeers];
     return weights.explain([
-      { name: thisDirector, failure: this.#failure },
+      { name: thisDirector, failure: this.#loadReadFailure },
       ...peers.map((name) => ({ name, failure: undefined })),
     ]);
   }
@@ -126,7 +126,7 @@ export class WeightLoop {
       this.#services.set(service.key, weights);
       if (running === undefined ? !weights.hasWeights : !this.#isCopying(weights))
         weights.compute(this.#nextTimeMs());
-      weights.publish();
+      weights.updateKernelWeights();
       for (const { spec } of service.realServers)
         for (const address of spec.addresses ?? []) addresses.add(address);
     }
@@ -137,7 +137,7 @@ export class WeightLoop {
     this.#cancel = this.#options.running?.timers.after(intervalMs, () => {
       this.#schedule();
       this.#tick().then(
-        () => (this.#failure = undefined),
+        () => (this.#loadReadFailure = undefined),
         (error: unknown) => this.#noteFailure(error),
       );
     });
@@ -150,14 +150,14 @@ export class WeightLoop {
     const { memory } = health.readStats();
     for (const weights of allWeights) {
       weights.update(weights.service, memory);
-      weights.pool?.setCountersFailure(this.#failure);
+      weights.pool?.setCountersFailure(this.#loadReadFailure);
       if (!this.#isCopying(weights)) weights.compute(nowMs);
       this.#publish(weights);
       const message = this.#isMaster(weights) ? weights.toMessage() : undefined;
       if (message !== undefined) this.#send(() => encodeWeights(message));
     }
-    const summaries = allWeights.map(({ summary }) => summary).join();
-    if (summaries !== this.#summaries) running?.onBasisChange();
+    const summaries = allWeights.map(({ reasonFingerprint }) => reasonFingerprint).join();
+    if (summaries !== this.#summaries) running?.onReasonChange();
     this.#summaries = summaries;
     if (allWeights.length === 0) return;
     const counters = await this.#reader.read(allWeights.flatMap(({ pool }) => pool ?? []));
@@ -171,7 +171,7 @@ export class WeightLoop {
   }
 
   #publish(weights: ServiceWeights): void {
-    if (!weights.publish()) return;
+    if (!weights.updateKernelWeights()) return;
     this.#stateWithWeights = undefined;
     this.#options.running?.onWeights();
   }
@@ -185,7 +185,7 @@ export class WeightLoop {
     const message = decodeWeights(bytes);
     const weights = message && this.#services.get(message.virtualService);
     if (message === undefined || weights === undefined || this.#isMaster(weights)) return;
-    weights.copy(message, from, this.#options.clock.monotonicMs());
+    weights.copyFromPeer(message, from, this.#options.clock.monotonicMs());
   }
 
   #receiveCounters(bytes: Buffer, from: IpAddress): void {
@@ -221,8 +221,8 @@ export class WeightLoop {
 
   #noteFailure(error: unknown): void {
     const failure = formatErrorForUser(error);
-    if (failure !== this.#failure)
+    if (failure !== this.#loadReadFailure)
       this.#options.logger.warn('the load cannot be read; weights stay as they are', { error });
-    this.#failure = failure;
+    this.#loadReadFailure = failure;
   }
 }

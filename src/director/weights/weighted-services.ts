@@ -52,10 +52,11 @@ export function listWeightedServices(desired: DesiredState): readonly WeightedSe
 }
 
 /**
- * Lists each address once. It serves if it takes clients on any port.
+ * Lists the real servers of a VirtualService, one for each address. A server counts as serving if it takes clients on
+ * any port.
  * @param isUp whether a real server of an IPVS service passes its health check, both by name
  */
-export function listServers(
+export function listPoolServers(
   { services, realServers }: WeightedService,
   isUp: (service: string, server: string) => boolean,
 ): readonly ListedServer[] {

@@ -47,17 +47,17 @@ export async function startCluster(t: TestContext, options: ApiServerOptions = {
       connection,
       logger,
       lastGood,
-      onVirtualService: (object) => controllerMonitor.note(object),
+      onVirtualService: (object) => controllerMonitor.recordVersion(object),
       onHealth: (type, health) => {
         advice.report(type, health);
-        source.noteHealth();
+        source.noteWatchHealth();
       },
     });
     const ownDirector = watchOwnDirector({
       connection,
       nodeName: 'n1',
       logger,
-      onHealth: () => source.noteHealth(),
+      onHealth: () => source.noteWatchHealth(),
       existedBefore: false,
     });
     const watched = [...clusterKindList(kinds), ownDirector];

@@ -8,7 +8,7 @@ import { crc32 } from 'node:zlib';
 import { formatHostDetails } from '../../../src/cli/format/format-host-details.ts';
 import { formatSwitchStatus } from '../../../src/cli/format/format-switch-status.ts';
 import { LastGoodStore } from '../../../src/director/state/last-good.ts';
-import { readLedgerOnly } from '../../../src/director/state/ledger.ts';
+import { peekLedger } from '../../../src/director/state/ledger.ts';
 import { describeStatus } from '../../../src/director/stats/describe-status.ts';
 import { statusFormat } from '../../../src/director/status/status-format.ts';
 import {
@@ -80,7 +80,7 @@ describe('fuzzing state files', () => {
     const parse = (body: string) => {
       const checksum = `sha256:${createHash('sha256').update(body).digest('hex')}`;
       state.write('ledger.json', `{"schemaVersion":1,"checksum":"${checksum}","body":${body}}`);
-      return readLedgerOnly(state.path);
+      return peekLedger(state.path);
     };
     const samples = samplesOf('ledger.json').map((text) => JSON.stringify(JSON.parse(text).body));
     for (const body of samples) assert.equal(parse(body).damage, undefined);

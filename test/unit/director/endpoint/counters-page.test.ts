@@ -93,7 +93,7 @@ class World {
 const source = (traffic: CountersSource['traffic'], more: Partial<CountersSource> = {}): CountersSource => ({
   traffic,
   reports: [],
-  recordOf: () => undefined,
+  probeRecordOf: () => undefined,
   ...more,
 });
 
@@ -131,11 +131,11 @@ describe('the counters for the controller', () => {
       realServer('198.51.100.1', [9n, 3, 0]),
       realServer('198.51.100.2', [9n, 3, 0]),
     ]);
-    const recordOf = (entry: string) => ({
+    const probeRecordOf = (entry: string) => ({
       outcome: entry.includes('198.51.100.1') ? 'passed' : 'Timeout',
       latencyMs: 12.34,
     });
-    const document = computeCounters('n', source(await world.reader.read(), { recordOf }));
+    const document = computeCounters('n', source(await world.reader.read(), { probeRecordOf }));
     assert.deepEqual(document.services[0]?.realServers, [
       ['198.51.100.1', 8080, 9, 3, 0, 12.3],
       ['198.51.100.2', 8080, 9, 3, 0],

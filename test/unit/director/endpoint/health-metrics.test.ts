@@ -106,7 +106,7 @@ describe('metrics of health', () => {
     const before = world.memory;
     const transitions = new TransitionCounter();
     world.fail('ConnectionRefused', 1, 2);
-    transitions.compare(before, world.memory);
+    transitions.countTransitions(before, world.memory);
     const up: ProbeRecord = {
       ageMs: 1234,
       outcome: 'passed',

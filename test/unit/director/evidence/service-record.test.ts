@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { parseIpAddress } from '#base';
 import type { Flow } from '#capture';
-import { DatagramRecord } from '../../../../src/director/evidence/datagram-record.ts';
+import { DatagramEvidence } from '../../../../src/director/evidence/datagram-record.ts';
 import { ServiceRecord } from '../../../../src/director/evidence/service-record.ts';
 
 const silent = {
@@ -237,7 +237,7 @@ describe('the record of a UDP service that has responded to requests of 100 byte
   ] as const;
   for (const [name, later, responds, share] of cases)
     it(name, () => {
-      const record = new DatagramRecord();
+      const record = new DatagramEvidence();
       for (const [at, { flows, bytes, responses }] of [
         { flows: 8, bytes: 100, responses: 8 },
         later,
@@ -259,7 +259,7 @@ describe('the record of a UDP service that has responded to requests of 100 byte
 });
 
 it('a UDP service whose requests are even shorter is quiet about keep-alives too', () => {
-  const record = new DatagramRecord();
+  const record = new DatagramEvidence();
   for (const [at, bytes] of [1, 4, 4, 4, 4].entries()) {
     const packetsOut = Number(at === 0);
     record.add(

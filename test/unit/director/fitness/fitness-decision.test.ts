@@ -14,7 +14,7 @@ function judge(own: Partial<Fitness>, others: readonly Partial<Fitness>[], more:
     own: { ...fit, ...own },
     others: others.map((other) => ({ ...fit, ...other })),
     hasOtherMaster: own.isMaster !== true,
-    skewMsOf: () => 2000,
+    detectionSkewMsOf: () => 2000,
     nowMs: 4500,
     ...more,
   };
@@ -22,7 +22,7 @@ function judge(own: Partial<Fitness>, others: readonly Partial<Fitness>[], more:
   return [
     ...(withdrawn === 'All' ? ['all'] : [...withdrawn]).map((what) => `withdraws ${what}`),
     !verdict.canBeRoutedMaster && (verdict.canServe ? 'yields routed' : 'yields'),
-    (verdict.unfit ?? verdict.bgpProblem) && 'unready',
+    (verdict.unfitProblem ?? verdict.bgpProblem) && 'unready',
   ]
     .filter(Boolean)
     .join(', ');
@@ -34,7 +34,7 @@ it('an isolated director replaces a drained routed master, and no other', () => 
       own: fit,
       others: [{ ...fit, ...other }],
       isIsolated: true,
-      skewMsOf: () => 0,
+      detectionSkewMsOf: () => 0,
       nowMs: 0,
       ...more,
     }).canBeRoutedMaster;
@@ -46,7 +46,7 @@ it('an isolated director replaces a drained routed master, and no other', () => 
     mayKeepRouted({ ...drained, ...master }, { isDrained: true, own: { ...fit, ...drained } }),
     false,
   );
-  assert.equal(mayKeepRouted({ ...drained, ...master }, { isCutOff: true }), false);
+  assert.equal(mayKeepRouted({ ...drained, ...master }, { isCutOffFromBgp: true }), false);
 });
 
 describe('a director', () => {

@@ -39,19 +39,19 @@ function judge({ failing = [] as string[], hasRoute = (_ip: string): boolean => 
     new Caches(),
   );
   const facts = { peers: [{ ip: '10.0.0.1' }, { ip: '10.0.0.2' }], nodes: { own: node } };
-  const situation = { view: { cluster: { facts }, isComplete: true }, declared, effective, health };
+  const situation = { sourceSnapshot: { cluster: { facts }, isComplete: true }, declared, effective, health };
   monitor.evaluate(situation);
   const reach = listServiceReach(
     declared,
     health,
     { deadLinkTo: () => undefined },
     undefined,
-    monitor.unrouted,
+    monitor.unroutedServices,
   );
-  const { withdrawn, unfit } = monitor.evaluate(situation);
+  const { withdrawn, unfitProblem } = monitor.evaluate(situation);
   return [
     withdrawn,
-    unfit?.reason,
+    unfitProblem?.reason,
     reach.flatMap(({ vips, hasNoWorkingServer }) => (hasNoWorkingServer ? vips : [])),
   ];
 }

@@ -56,7 +56,7 @@ describe('a director withdraws', () => {
         own: { ...fit, ...own },
         others: others.map((other) => ({ ...fit, ...other })),
         hasOtherMaster: true,
-        skewMsOf: () => 2000,
+        detectionSkewMsOf: () => 2000,
         nowMs: 104_500,
         ...more,
       };
@@ -104,7 +104,7 @@ describe('a director beside a silent routed master', () => {
     return (second: number, more = {}) => {
       nowMs = 100_000 + 1000 * second;
       return monitor.evaluate({
-        view: { cluster: { facts }, isComplete: true, ...more },
+        sourceSnapshot: { cluster: { facts }, isComplete: true, ...more },
         declared,
         effective,
         health,

@@ -76,7 +76,7 @@ class Rig {
   }
 
   filled() {
-    return this.references.fill(spec, 'shop').tls?.fetched;
+    return this.references.fillReferences(spec, 'shop').tls?.fetched;
   }
 
   reasons(): readonly string[] {
@@ -102,28 +102,28 @@ describe('what health checks refer to', () => {
       certificate: certificate.cert,
       key: certificate.key,
     });
-    assert.equal(rig.references.fill(spec, 'shop'), rig.references.fill(spec, 'shop'));
+    assert.equal(rig.references.fillReferences(spec, 'shop'), rig.references.fillReferences(spec, 'shop'));
     assert.deepEqual(rig.references.problems, []);
-    assert.equal(rig.references.fill(spec, 'other'), spec);
+    assert.equal(rig.references.fillReferences(spec, 'other'), spec);
   });
 
   it('stands in no key of a probe', async () => {
     const rig = await reading();
-    const key = probeKey(probe('192.0.2.1', rig.references.fill(spec, 'shop')));
+    const key = probeKey(probe('192.0.2.1', rig.references.fillReferences(spec, 'shop')));
     assert.doesNotMatch(key, /PRIVATE KEY|BEGIN/);
     rig.answers.Secret = secret(expired);
     await rig.pass(61_000);
-    assert.notEqual(probeKey(probe('192.0.2.1', rig.references.fill(spec, 'shop'))), key);
+    assert.notEqual(probeKey(probe('192.0.2.1', rig.references.fillReferences(spec, 'shop'))), key);
   });
 
   it('is fetched again each minute, and is news only when it changes', async () => {
     const rig = await reading();
     const { changes } = rig;
-    const before = rig.references.fill(spec, 'shop');
+    const before = rig.references.fillReferences(spec, 'shop');
     await rig.pass(61_000);
     assert.equal(rig.asked.length, 4);
     assert.equal(rig.changes, changes);
-    assert.equal(rig.references.fill(spec, 'shop'), before);
+    assert.equal(rig.references.fillReferences(spec, 'shop'), before);
     rig.answers.Secret = secret(expired);
     await rig.pass(61_000);
     assert.equal(rig.changes, changes + 1);
@@ -260,7 +260,7 @@ describe('a director whose checks refer to something', () => {
     const rig = new Rig();
     const asked: (readonly Check[])[] = [];
     const health = new DirectorHealth({
-      checkStates: { ...createFixedChecker(() => undefined), setChecks: (checks) => asked.push(checks) },
+      checker: { ...createFixedChecker(() => undefined), setChecks: (checks) => asked.push(checks) },
       nowMs: () => rig.time.monotonicMs(),
       wallMs: () => rig.time.wallMs(),
       references: rig.references,

@@ -7,7 +7,7 @@ import { desire, realServer, virtualService, webKey } from '../../balancing/plan
 /** A director whose prober never reports, so that each check stays in the state in which it began. */
 function start(options = {}) {
   const [states, prober] = [new Map(), { nowMs: 100_000, overdue: 0 }];
-  const checkStates = {
+  const checker = {
     ...createFixedChecker((entry) => states.get(entry)),
     takeChanged: () => [],
     proberHealth: () => prober,
@@ -18,7 +18,7 @@ function start(options = {}) {
     },
   };
   const health = new DirectorHealth({
-    checkStates,
+    checker,
     nowMs: () => prober.nowMs,
     wallMs: () => 900_000,
     ...options,

@@ -5,7 +5,7 @@ import { defaultDirectorConfiguration } from '#api';
 import type { Logger } from '#base';
 import type { CheckState } from '#health/pure';
 import { DirectorAgent } from '../../../../src/director/loop/agent.ts';
-import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
+import type { SourceSnapshot } from '../../../../src/director/source/desired-source.ts';
 import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { Host } from '../../../../src/director/host/host.ts';
 import { LastGoodStore } from '../../../../src/director/state/last-good.ts';
@@ -31,7 +31,7 @@ export class HealthRig {
   readonly agent: DirectorAgent;
   /** Its periods end only by `flush`. */
   readonly transitions: TransitionLog;
-  view: DesiredView;
+  view: SourceSnapshot;
   nowMs = 1_000_000;
   wallOffsetMs = 0;
   /** By `SERVICE` and `SERVER` as the kernel's keys are written. */
@@ -69,7 +69,7 @@ export class HealthRig {
       ledgerStore: new LedgerStore(this.#stateDirectory),
       lastGood: this.#lastGood,
       health: new DirectorHealth({
-        checkStates: createFixedChecker((entry) => {
+        checker: createFixedChecker((entry) => {
           const [service = '', server = ''] = entry.split(/ (?=\S+$)/);
           return this.isDown(service, server) ? down : up;
         }),
@@ -124,7 +124,7 @@ export class HealthRig {
   }
 }
 
-export function viewOf(servers: readonly (readonly string[])[]): DesiredView {
+export function viewOf(servers: readonly (readonly string[])[]): SourceSnapshot {
   const pool = { addresses: ['192.0.2.0/24'], namespaces: ['*'], realServerCIDRs: ['10.0.0.0/8'] };
   const resources = [
     parse('AddressPool', 'all', pool),

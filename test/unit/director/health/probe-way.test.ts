@@ -25,7 +25,7 @@ function goal(through: 'virtualService' | 'realServer'): DesiredState {
 function rig() {
   const held = new Map<string, CheckState>();
   const health = new DirectorHealth({
-    checkStates: {
+    checker: {
       ...createFixedChecker((entry) => held.get(entry)),
       setChecks: (checks: readonly Check[]) => {
         const wanted = new Set(checks.map(({ id }) => id));

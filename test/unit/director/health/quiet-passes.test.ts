@@ -19,7 +19,7 @@ function goal(spec: Readonly<Record<string, unknown>>) {
 function rig() {
   const known = { checkState: up, changed: [] as string[], reads: 0 };
   const health = new DirectorHealth({
-    checkStates: {
+    checker: {
       ...createFixedChecker(() => {
         known.reads++;
         return known.checkState;
@@ -82,16 +82,16 @@ describe('health after an edit', () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 15, maxLength: 25 }), (steps) => {
         const world = { failing: [] as readonly string[], hasChanged: false, nowMs: 1000, reads: 0 };
-        const checkStates = createFixedChecker((entry) => {
+        const checker = createFixedChecker((entry) => {
           world.reads++;
           return world.failing.some((prefix) => entry.includes(prefix)) ? down : up;
         });
         const clocks = { nowMs: () => world.nowMs, wallMs: () => world.nowMs };
         // Without a list of changed states, it can reuse no result.
-        const full = new DirectorHealth({ ...clocks, checkStates });
+        const full = new DirectorHealth({ ...clocks, checker });
         const takeChanged = () =>
           world.hasChanged ? [1, 2, 3].map((host) => `TCP 192.0.2.${host}:80 server`) : [];
-        const quick = new DirectorHealth({ ...clocks, checkStates: { ...checkStates, takeChanged } });
+        const quick = new DirectorHealth({ ...clocks, checker: { ...checker, takeChanged } });
         let realServers = [0, 1, 2, 3].map((index) => serversOf(index));
         for (const one of steps) {
           if ('index' in one) realServers = realServers.with(one.index, serversOf(one.index, one.spec));

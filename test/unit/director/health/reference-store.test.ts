@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { readContent } from '../../../../src/director/health/referenced-object.ts';
+import { readReferencedPem } from '../../../../src/director/health/referenced-object.ts';
 import { createFolderReferenceStore } from '../../../../src/director/health/reference-store.ts';
 import { makeCertificate } from '../../lib/kube/certificates.ts';
 
@@ -25,7 +25,7 @@ describe('certificates in folders', () => {
     write('shop/client/tls.key', key);
     write('shop/ca/bundle.pem', cert);
     const secret = await store.get({ kind: 'Secret', namespace: 'shop', name: 'client' }, nothing);
-    assert.deepEqual(readContent('Secret', secret, ''), {
+    assert.deepEqual(readReferencedPem('Secret', secret, ''), {
       ok: true,
       content: { kind: 'certificate', certificate: cert, key },
     });
@@ -33,7 +33,7 @@ describe('certificates in folders', () => {
       { kind: 'ConfigMap', namespace: 'shop', name: 'ca' },
       new Set(['bundle.pem']),
     );
-    assert.deepEqual(readContent('ConfigMap', configMap, 'bundle.pem'), {
+    assert.deepEqual(readReferencedPem('ConfigMap', configMap, 'bundle.pem'), {
       ok: true,
       content: { kind: 'authorities', pem: cert },
     });
@@ -42,7 +42,7 @@ describe('certificates in folders', () => {
   it('that are missing are named', async () => {
     write('shop/half/tls.crt', cert);
     const half = { kind: 'Secret', namespace: 'shop', name: 'half' } as const;
-    assert.deepEqual(readContent('Secret', await store.get(half, nothing), ''), {
+    assert.deepEqual(readReferencedPem('Secret', await store.get(half, nothing), ''), {
       ok: false,
       why: 'holds no key',
     });

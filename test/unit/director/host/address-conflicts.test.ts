@@ -40,10 +40,10 @@ describe('an address is asked for before it is bound', () => {
   it('and bound when no other host answers, after two questions', () => {
     const others = new Neighbours();
     const conflicts = new AddressConflicts(others);
-    assert.deepEqual(conflicts.select([bind], 0), { changes: [], wakeAfterMs: 200 });
-    assert.deepEqual(conflicts.select([bind], 200), { changes: [], wakeAfterMs: 200 });
-    assert.deepEqual(conflicts.select([bind], 400), { changes: [], wakeAfterMs: 100 });
-    assert.deepEqual(conflicts.select([bind], 500), { changes: [bind], wakeAfterMs: undefined });
+    assert.deepEqual(conflicts.selectApplicable([bind], 0), { changes: [], wakeAfterMs: 200 });
+    assert.deepEqual(conflicts.selectApplicable([bind], 200), { changes: [], wakeAfterMs: 200 });
+    assert.deepEqual(conflicts.selectApplicable([bind], 400), { changes: [], wakeAfterMs: 100 });
+    assert.deepEqual(conflicts.selectApplicable([bind], 500), { changes: [bind], wakeAfterMs: undefined });
     assert.equal(others.questions, 2);
   });
 
@@ -51,25 +51,28 @@ describe('an address is asked for before it is bound', () => {
     const conflicts = new AddressConflicts(new Neighbours());
     const starting = () => new Set([ip]);
     for (const nowMs of [0, 200, 500, 2900])
-      assert.deepEqual(conflicts.select([bind], nowMs, starting), { changes: [], wakeAfterMs: 200 });
-    assert.deepEqual(conflicts.select([bind], 3000).changes, [bind]);
+      assert.deepEqual(conflicts.selectApplicable([bind], nowMs, starting), {
+        changes: [],
+        wakeAfterMs: 200,
+      });
+    assert.deepEqual(conflicts.selectApplicable([bind], 3000).changes, [bind]);
     conflicts.record([bind]);
-    assert.deepEqual(conflicts.select([bind], 4000, starting).changes, [bind]);
+    assert.deepEqual(conflicts.selectApplicable([bind], 4000, starting).changes, [bind]);
   });
 
   it('and left alone while another host has it, and bound when that host is gone', () => {
     const others = new Neighbours();
     const conflicts = new AddressConflicts(others);
     others.owners.set(ip, '02:00:00:00:00:01');
-    conflicts.select([bind], 0);
-    assert.deepEqual(conflicts.select([bind], 200), { changes: [], wakeAfterMs: undefined });
+    conflicts.selectApplicable([bind], 0);
+    assert.deepEqual(conflicts.selectApplicable([bind], 200), { changes: [], wakeAfterMs: undefined });
     assert.deepEqual(conflicts.contested, [{ ip, hardwareAddress: '02:00:00:00:00:01', isHeld: false }]);
     for (const nowMs of [5000, 10_200, 10_700]) conflicts.check(nowMs);
     assert.equal(conflicts.addressesOfOthers.length, 1);
     others.owners.clear();
     for (const nowMs of [20_700, 20_900, 21_300]) conflicts.check(nowMs);
     assert.equal(conflicts.addressesOfOthers.length, 0);
-    assert.deepEqual(conflicts.select([bind], 21_300).changes, [bind], 'without another question');
+    assert.deepEqual(conflicts.selectApplicable([bind], 21_300).changes, [bind], 'without another question');
   });
 
   it('and a router that answers for every address does not empty the pool', () => {
@@ -79,7 +82,7 @@ describe('an address is asked for before it is bound', () => {
     const take = (list: readonly IpAddress[]) => {
       for (const vip of list) others.owners.set(vip, '02:00:00:00:00:01');
       const changes = list.map((vip): Change => ({ ...bind, binding: { ...binding, vip } }));
-      for (const nowMs of [0, 200]) conflicts.select(changes, nowMs);
+      for (const nowMs of [0, 200]) conflicts.selectApplicable(changes, nowMs);
     };
     take(vips.slice(0, 32));
     assert.equal(conflicts.addressesOfOthers.length, 32);
@@ -92,23 +95,23 @@ describe('an address is asked for before it is bound', () => {
     const others = new Neighbours();
     const conflicts = new AddressConflicts(others);
     conflicts.record([bind]);
-    assert.deepEqual(conflicts.select([bind], 0), { changes: [bind], wakeAfterMs: undefined });
+    assert.deepEqual(conflicts.selectApplicable([bind], 0), { changes: [bind], wakeAfterMs: undefined });
     conflicts.record([{ type: 'releaseVip', binding }]);
-    assert.deepEqual(conflicts.select([bind], 0).changes, []);
+    assert.deepEqual(conflicts.selectApplicable([bind], 0).changes, []);
   });
 
   it('and is awaited meanwhile, so that no status says that it is served', () => {
     const others = new Neighbours();
     const conflicts = new AddressConflicts(others);
-    conflicts.select([bind], 0);
-    assert.deepEqual(conflicts.awaited, [ip]);
+    conflicts.selectApplicable([bind], 0);
+    assert.deepEqual(conflicts.vipsAwaitingReply, [ip]);
     others.owners.set(ip, '02:00:00:00:00:01');
-    conflicts.select([bind], 200);
-    assert.deepEqual(conflicts.awaited, []);
+    conflicts.selectApplicable([bind], 200);
+    assert.deepEqual(conflicts.vipsAwaitingReply, []);
     others.owners.clear();
     const free = new AddressConflicts(others);
-    for (const nowMs of [0, 200, 500]) free.select([bind], nowMs);
-    assert.deepEqual(free.awaited, []);
+    for (const nowMs of [0, 200, 500]) free.selectApplicable([bind], nowMs);
+    assert.deepEqual(free.vipsAwaitingReply, []);
   });
 
   it('and no other change waits for it, nor an address that is routed to this host', () => {
@@ -118,7 +121,7 @@ describe('an address is asked for before it is bound', () => {
       binding: { vip: ip, device: 'lvs0', announce: false },
       isRepair: false,
     };
-    assert.deepEqual(conflicts.select([routed], 0).changes, [routed]);
+    assert.deepEqual(conflicts.selectApplicable([routed], 0).changes, [routed]);
     const sysctl: Change = {
       type: 'setSysctl',
       path: 'net/ipv4/ip_forward',
@@ -126,7 +129,7 @@ describe('an address is asked for before it is bound', () => {
       was: '0',
       isRepair: false,
     };
-    assert.deepEqual(conflicts.select([sysctl, bind], 0).changes, [sysctl]);
+    assert.deepEqual(conflicts.selectApplicable([sysctl, bind], 0).changes, [sysctl]);
   });
 });
 
@@ -206,7 +209,7 @@ describe('the times of probes', () => {
     return probed;
   }
   const findTaken = (conflicts: AddressConflicts) =>
-    [0, 0].forEach((nowMs) => conflicts.select([bind], nowMs));
+    [0, 0].forEach((nowMs) => conflicts.selectApplicable([bind], nowMs));
 
   it('an address of another host is probed again after two seconds, and then every ten', () =>
     assert.deepEqual(listProbes('probeForVips', findTaken, 24), [2, 13, 24]));
@@ -237,7 +240,7 @@ it('a VIP is probed again once keepalived has released it, or if it was bound on
   const isBoundAtOnce = (prepare: (conflicts: AddressConflicts) => void) => {
     const conflicts = new AddressConflicts(new Neighbours());
     prepare(conflicts);
-    return conflicts.select([{ ...bind, binding: dual }], 0).changes.length === 1;
+    return conflicts.selectApplicable([{ ...bind, binding: dual }], 0).changes.length === 1;
   };
   const release = (conflicts: AddressConflicts) => {
     conflicts.adopt([dual]);
@@ -255,14 +258,18 @@ it('a VIP is probed again once keepalived has released it, or if it was bound on
 });
 
 it('no address waits where probes are turned off', () =>
-  assert.deepEqual(new AddressConflicts(new Neighbours(), false).select([bind], 0).changes, [bind]));
+  assert.deepEqual(new AddressConflicts(new Neighbours(), false).selectApplicable([bind], 0).changes, [
+    bind,
+  ]));
 
 it('the plan learns of each new holder and each new claim, and of nothing else', () => {
   const others = new Neighbours();
   const conflicts = new AddressConflicts(others);
   others.owners.set(ip, '02:00:00:00:00:01');
-  const counts = [0, 200, 400].map((nowMs) => (conflicts.select([bind], nowMs), conflicts.changes));
+  const counts = [0, 200, 400].map(
+    (nowMs) => (conflicts.selectApplicable([bind], nowMs), conflicts.changeCount),
+  );
   conflicts.adopt([binding]);
-  counts.push(...[500, 600, 700].map((nowMs) => (conflicts.check(nowMs), conflicts.changes)));
+  counts.push(...[500, 600, 700].map((nowMs) => (conflicts.check(nowMs), conflicts.changeCount)));
   assert.deepEqual(counts, [0, 1, 1, 1, 2, 2]);
 });

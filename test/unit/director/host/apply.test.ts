@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LvsError, parseCidr, type IpAddress } from '#base';
 import { applyChanges, type HostWriter } from '../../../../src/director/host/apply.ts';
-import { findRestrictedServers } from '../../../../src/director/host/restricted-servers.ts';
+import { findChangesAwaitingRanges } from '../../../../src/director/host/restricted-servers.ts';
 import { RetryGate } from '../../../../src/director/host/retry-gate.ts';
 import { emptyPacketRules } from '#host-network';
 import {
@@ -352,5 +352,5 @@ it('on a port that drains, a raised weight waits for the source ranges, and a dr
   const rules = { type: 'setPacketRules', rules: { ...emptyPacketRules, vips: [service.vip], claims } };
   const raised = server('editRealServer', 80, 1);
   const changes = [raised, server('editRealServer', 81, 0), server('deleteRealServer', 82), rules];
-  assert.deepEqual([...findRestrictedServers(changes, { table: new Map() })], [raised]);
+  assert.deepEqual([...findChangesAwaitingRanges(changes, { table: new Map() })], [raised]);
 });

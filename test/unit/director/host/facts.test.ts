@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { defaultDirectorConfiguration } from '#api';
 import { ipFamily, parseIpAddress } from '#base';
-import { computeFacts } from '../../../../src/director/host/facts.ts';
+import { computeDirectorFacts } from '../../../../src/director/host/facts.ts';
 import type { ObservedAddress } from '#host-network';
 
 const address = (text: string, device = 'eth0'): ObservedAddress => {
@@ -19,7 +19,7 @@ const address = (text: string, device = 'eth0'): ObservedAddress => {
 };
 
 const additionalOf = (addresses: readonly ObservedAddress[], cluster?: object) =>
-  computeFacts({
+  computeDirectorFacts({
     links: ['eth0', 'eth1'].map((name, index) => ({
       index,
       name,

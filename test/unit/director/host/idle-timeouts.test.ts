@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import {
   desiredTimeouts,
-  noteReplacedTimeouts,
+  computeReplacedTimeouts,
   originalTimeouts,
 } from '../../../../src/director/host/idle-timeouts.ts';
 
@@ -24,15 +24,20 @@ for (const [what, tcpSeconds, current, isInCluster, expected] of [
 
 it('cleanup restores what the configuration has replaced, and no other timeout', () => {
   const own = { tcp: 3600, tcpFin: 60, udp: 300 };
-  const first = noteReplacedTimeouts(undefined, { tcpSeconds: 40 }, own, false);
-  const second = noteReplacedTimeouts(first, { tcpSeconds: 50, udpSeconds: 9 }, { ...own, tcp: 40 }, false);
+  const first = computeReplacedTimeouts(undefined, { tcpSeconds: 40 }, own, false);
+  const second = computeReplacedTimeouts(
+    first,
+    { tcpSeconds: 50, udpSeconds: 9 },
+    { ...own, tcp: 40 },
+    false,
+  );
   assert.deepEqual(originalTimeouts({ tcp: 50, tcpFin: 70, udp: 9 }, second), { ...own, tcpFin: 70 });
 });
 
 it("cleanup restores the kernel's value where 0.6.0 has set one", () => {
   const current = { tcp: 40, tcpFin: 120, udp: 300 };
   assert.equal(
-    originalTimeouts(current, noteReplacedTimeouts(undefined, { tcpSeconds: 40 }, current, true)).tcp,
+    originalTimeouts(current, computeReplacedTimeouts(undefined, { tcpSeconds: 40 }, current, true)).tcp,
     900,
   );
   assert.equal(originalTimeouts(current, { tcp: 8000 }).tcp, 900);

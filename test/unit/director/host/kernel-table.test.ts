@@ -197,9 +197,9 @@ describe('a large table', () => {
     const { counts, table } = largeKernel();
     const before = [...table.table.values()];
     assert.equal(table.beginSweep(), false);
-    assert.deepEqual([table.unswept, counts.realServers], [size, 0]);
+    assert.deepEqual([table.unsweptServiceCount, counts.realServers], [size, 0]);
     let parts = 0;
-    for (; table.unswept > 0; parts++) assert.equal(table.sweepPart(9), false);
+    for (; table.unsweptServiceCount > 0; parts++) assert.equal(table.sweepNextServices(9), false);
     assert.deepEqual([parts, counts.realServers, counts.tables], [12, size, 1]);
     assert.ok([...table.table.values()].every((service, index) => service === before[index]));
     assert.equal(table.reads, 2);
@@ -209,7 +209,10 @@ describe('a large table', () => {
     const { table, edit } = largeKernel();
     edit(50, withThreshold);
     table.beginSweep();
-    assert.deepEqual([table.sweepPart(50), table.sweepPart(1), table.sweepPart(49)], [false, true, false]);
+    assert.deepEqual(
+      [table.sweepNextServices(50), table.sweepNextServices(1), table.sweepNextServices(49)],
+      [false, true, false],
+    );
     const server = table.table.get(nameOf(50))?.realServers.get('10.0.0.1:80');
     assert.equal(server?.config.upperThreshold, 7);
   });
@@ -233,7 +236,7 @@ describe('a large table', () => {
     table.beginSweep();
     edit(99, withThreshold);
     assert.equal(table.beginSweep(), true);
-    assert.deepEqual([counts.realServers, table.unswept], [size, size]);
+    assert.deepEqual([counts.realServers, table.unsweptServiceCount], [size, size]);
   });
 
   it('what we delete meanwhile is not missed', async () => {
@@ -243,7 +246,7 @@ describe('a large table', () => {
     assert.ok(service);
     await table.apply([{ type: 'deleteVirtualService', service }]);
     services.delete(nameOf(10));
-    assert.equal(table.sweepPart(size), false);
+    assert.equal(table.sweepNextServices(size), false);
     assert.equal(table.table.size, size - 1);
   });
 });

@@ -43,12 +43,12 @@ it('a reading in the background gives the same fingerprint, also beside a blocki
   using folder = temporaryFolder();
   const file = path.join(folder.path, 'ip_vs');
   const reader = new ProcTableReader(file);
-  assert.deepEqual([await reader.readFingerprintInBackground(), reader.last], [undefined, undefined]);
+  assert.deepEqual([await reader.readFingerprintInBackground(), reader.lastText], [undefined, undefined]);
   for (const text of [tableText(1, 0), tableText(1, 0), tableText(2, 0), tableText(2, 7)]) {
     writeFileSync(file, text);
     const reading = reader.readFingerprintInBackground();
     assert.equal(reader.read()?.toString(), text);
     assert.equal(await reading, ipvsTableFingerprint(Buffer.from(text)));
-    assert.equal(reader.last?.toString(), text);
+    assert.equal(reader.lastText?.toString(), text);
   }
 });

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { Repairs } from '../../../../src/director/host/repairs.ts';
+import { BackoffRepairGate } from '../../../../src/director/host/repairs.ts';
 import { RecordingLogger } from '../../lib/kube/objects.ts';
 
 it('repairs within a second count as one, repeated ones back off, and quiet ends that', () => {
   let nowMs = 0;
-  const repairs = new Repairs({ monotonicMs: () => nowMs }, new RecordingLogger());
+  const repairs = new BackoffRepairGate({ monotonicMs: () => nowMs }, new RecordingLogger());
   const runAt = (atMs: number, subject = 'routes'): boolean => {
     nowMs = atMs;
     return repairs.run(subject, () => ['a route']);

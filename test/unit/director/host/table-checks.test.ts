@@ -54,11 +54,11 @@ describe('the checks of the table', () => {
     for (let second = 0; second < 300; second++) {
       if (second === 280) kernel.table.delete('7');
       const isFull = second % 30 === 0;
-      if (checks.isReadingDue(isFull)) await cache.withFingerprint(() => checks.check(isFull));
+      if (checks.isReadingDue(isFull)) await cache.withPrefetchedFingerprint(() => checks.check(isFull));
       else checks.check(isFull);
     }
     assert.deepEqual([kernel.inBackground, kernel.fingerprints], [11, 0]);
-    assert.equal(await cache.withFingerprint(() => cache.loadIfDrifted()), true);
+    assert.equal(await cache.withPrefetchedFingerprint(() => cache.loadIfDrifted()), true);
     assert.deepEqual([cache.table.size, kernel.fingerprints], [services - 1, 0]);
   });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { extendHistory, noHistory } from '../../../../src/director/host/uplink-history.ts';
+import { extendUplinkHistory, emptyUplinkHistory } from '../../../../src/director/host/uplink-history.ts';
 
 test('a new process tells an unplugged interface from an unused one and from an empty bridge', () => {
   const links = [
@@ -9,6 +9,10 @@ test('a new process tells an unplugged interface from an unused one and from an 
     { name: 'docker0', hadCarrier: true, kind: 'bridge' },
   ].map((link) => ({ ...link, isUp: true, hasCarrier: false }));
   const uplinks = links.map(({ name }) => ({ interface: name }));
-  const history = extendHistory(noHistory, { links, addresses: [], defaultRoutes: [] }, { uplinks });
+  const history = extendUplinkHistory(
+    emptyUplinkHistory,
+    { links, addresses: [], defaultRoutes: [] },
+    { uplinks },
+  );
   assert.deepEqual(history.uplinksThatWorked, ['unplugged']);
 });

@@ -81,9 +81,9 @@ function start(
     lastGood: { saveSoon: ignore },
     statusReporter: {
       update: (result) => published.push(result),
-      confirm: ignore,
+      confirmStatusIsCurrent: ignore,
       flush: ignore,
-      recordLedger: ignore,
+      recordLedgerWrite: ignore,
     },
     configuration,
     clock,
@@ -179,7 +179,9 @@ it('a master that restarts with stale objects keeps its VIPs', async (t) => {
 
 it('tracked scripts reach the election', async (t) => {
   const [failing, weighing] = [[{ script: 'plain' }], [{ script: 'weighted', weight: -60 }]];
-  const { ability } = await start(t, { scripts: { failing, adjustingPriority: weighing } }).pass();
+  const { ability } = await start(t, {
+    scripts: { failingScripts: failing, scriptsAdjustingPriority: weighing },
+  }).pass();
   assert.deepEqual([ability.failingScripts, ability.weightedScripts], [failing, weighing]);
 });
 

@@ -6,7 +6,7 @@ import { after, beforeEach, describe, it } from 'node:test';
 import { defaultDirectorConfiguration, type Resource } from '#api';
 import { LvsError, type Logger } from '#base';
 import { DirectorAgent } from '../../../../src/director/loop/agent.ts';
-import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
+import type { SourceSnapshot } from '../../../../src/director/source/desired-source.ts';
 import { Host } from '../../../../src/director/host/host.ts';
 import { LastGoodStore } from '../../../../src/director/state/last-good.ts';
 import { LedgerStore } from '../../../../src/director/state/ledger.ts';
@@ -74,7 +74,7 @@ class World {
   isDebugging = false;
   writesAtOnce = 0;
   maxWritesAtOnce = 0;
-  view: DesiredView = this.list([]);
+  view: SourceSnapshot = this.list([]);
   readonly statusReporter: StatusReporter;
   readonly agent: DirectorAgent;
 
@@ -133,13 +133,16 @@ class World {
     });
   }
 
-  list(objects: readonly { resource: Resource }[], problems: DesiredView['problems'] = []): DesiredView {
+  list(
+    objects: readonly { resource: Resource }[],
+    problems: SourceSnapshot['problems'] = [],
+  ): SourceSnapshot {
     this.#lists++;
     const resources = groupResources(objects as never);
     return this.viewOf(resources, problems);
   }
 
-  viewOf(resources: DesiredView['resources'], problems: DesiredView['problems']): DesiredView {
+  viewOf(resources: SourceSnapshot['resources'], problems: SourceSnapshot['problems']): SourceSnapshot {
     const status = { description: 'a test', isComplete: true, readAt: `list ${this.#lists}` };
     return {
       resources,

@@ -68,10 +68,15 @@ function start(t: TestContext, established: readonly string[] = []) {
     const { bgpPeers, addressPools, vips, addresses, facts, isComplete } = Object.assign(inputs, change);
     const host = { addresses, uplinkHistory: { defaultDevices: { IPv4: ['eth1'] } } };
     ask.mock.resetCalls();
-    const view = { resources: { bgpPeers }, cluster: facts && { facts }, isComplete };
-    follower.follow({ view, announcingPools: addressPools, declared: { vips }, host });
+    const sourceSnapshot = { resources: { bgpPeers }, cluster: facts && { facts }, isComplete };
+    follower.follow({ sourceSnapshot, announcingPools: addressPools, declared: { vips }, host });
     await new Promise(setImmediate);
-    const { bgp: state } = follower.follow({ view, announcingPools: addressPools, declared: { vips }, host });
+    const { bgp: state } = follower.follow({
+      sourceSnapshot,
+      announcingPools: addressPools,
+      declared: { vips },
+      host,
+    });
     return {
       state,
       peers: state?.sessions.map((session) => session.peer),

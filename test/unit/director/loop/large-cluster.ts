@@ -135,7 +135,7 @@ export class LargeCluster {
       ledgerStore: new LedgerStore(this.#folder.path),
       lastGood: this.#lastGood,
       health: new DirectorHealth({
-        checkStates: this.#openChecker(common),
+        checker: this.#openChecker(common),
         nowMs: clock.wallMs,
         wallMs: clock.wallMs,
       }),

@@ -127,7 +127,7 @@ const choices = {
   addressesOfOthers: [[], ['192.0.2.12']],
   denyingChains: [[], ['IPv4 INPUT'], ['IPv4 FORWARD']],
   firewalls: [[], ['inet filter']],
-  isFlooded: [false, true],
+  isSynFlooded: [false, true],
   peers: [[], ['192.0.2.2']],
   synchronizesConnections: [false, true],
   down: [[], ['192.0.2.50'], ['192.0.2.50', '192.0.2.51', '10.0.0.2']],
@@ -196,7 +196,7 @@ class Director {
     takeChanged: () => this.#changed,
   };
   #changed: readonly string[] = [];
-  readonly #health = new DirectorHealth({ checkStates: this.#checkStates, nowMs: () => 0, wallMs: () => 0 });
+  readonly #health = new DirectorHealth({ checker: this.#checkStates, nowMs: () => 0, wallMs: () => 0 });
   #memory = noHealthMemory;
   #down: readonly string[] = [];
   #plan: Pick<ChangePlan, 'allocations' | 'ownedVips' | 'drains'> = {

@@ -10,7 +10,7 @@ class Rig {
   nowMs = 0;
   readonly host = {
     state: {},
-    traffic: { listUnresolved: () => [vip] },
+    traffic: { listUnresolvedNeighbours: () => [vip] },
     conflicts: { isBound: () => true },
     failover: { isHeldElsewhere: () => false },
   };

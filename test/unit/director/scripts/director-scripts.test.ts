@@ -184,7 +184,7 @@ it('a tracked script lowers the priority by its thresholds, and when it hangs', 
   });
   scripts.start();
   const failing = [0, 1, 0, 1, 1, 0].map(
-    (status) => (finish(status), time.advance(1000), scripts.failing.length),
+    (status) => (finish(status), time.advance(1000), scripts.failingScripts.length),
   );
   assert.deepEqual(failing, [0, 0, 0, 0, 1, 0]);
   finish(1);
@@ -212,8 +212,8 @@ for (const [what, more, earlier, status, expected] of [
     const trackedScripts = [{ script: 'one', weight: 0, successThreshold: 2, failureThreshold: 2, ...more }];
     const { scripts, time, finish } = open({ trackedScripts }, 2, earlier);
     scripts.start();
-    const next = () => (finish(status), time.advance(1000), scripts.failing.length);
-    assert.deepEqual([scripts.failing.length, next(), next()], expected);
+    const next = () => (finish(status), time.advance(1000), scripts.failingScripts.length);
+    assert.deepEqual([scripts.failingScripts.length, next(), next()], expected);
   });
 
 it('the drop-in for root undoes each restriction of the unit', () => {
@@ -227,7 +227,9 @@ it('a weight counts while its script passes or fails, and only weight 0 is a fau
   const trackedScripts = [10, -20, 0].map((weight) => ({ script: 'one', weight }));
   const { scripts, time, finish } = open({ trackedScripts, failover: { priority: 100 } });
   const weights = () =>
-    [scripts.adjustingPriority, scripts.failing].map((list) => list.map(({ weight }) => weight));
+    [scripts.scriptsAdjustingPriority, scripts.failingScripts].map((list) =>
+      list.map(({ weight }) => weight),
+    );
   scripts.start();
   assert.deepEqual(weights(), [[], [0]]);
   finish(0);

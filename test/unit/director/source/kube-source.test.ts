@@ -1,7 +1,7 @@
 // It waits much, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
+import type { SourceSnapshot } from '../../../../src/director/source/desired-source.ts';
 import type { KubeSource } from '../../../../src/director/source/kube-source.ts';
 import { LastGoodStore, type LastGood } from '../../../../src/director/state/last-good.ts';
 import { sleep, time } from '../../lib/kube/own-time.ts';
@@ -22,21 +22,21 @@ const serviceSpec = { spec: { ports: [{ port: 80 }] } };
 
 /** The goal as a director in a cluster sees it, on an API server in this process. */
 
-async function complete(source: KubeSource): Promise<DesiredView> {
+async function complete(source: KubeSource): Promise<SourceSnapshot> {
   await time.during(source.whenComplete(5000));
   const view = source.current();
   assert.ok(view.isComplete, view.condition.message);
   return view;
 }
 
-function addressesOf({ resources }: DesiredView): string[] {
+function addressesOf({ resources }: SourceSnapshot): string[] {
   return (resources.realServerSlices ?? []).flatMap(({ spec }) =>
     spec.endpoints.map(({ address }) => address),
   );
 }
 
 /** What a director that served this view would find on its disk. */
-async function rememberedOf(view: DesiredView): Promise<LastGood> {
+async function rememberedOf(view: SourceSnapshot): Promise<LastGood> {
   using folder = temporaryFolder({});
   const logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => logger };
   const store = new LastGoodStore(folder.path, logger);
@@ -190,7 +190,7 @@ describe('the goal from a cluster', () => {
     const view = await complete(source);
     assert.deepEqual(view.cluster?.facts.nodeAddresses, ['192.0.2.1']);
     assert.equal(view.cluster.facts.podCidrs.length, 1);
-    source.setServerAddresses(['192.0.2.9' as never]);
+    source.setApiServerAddresses(['192.0.2.9' as never]);
     assert.deepEqual(source.current().cluster?.facts.apiServerAddresses, ['192.0.2.9']);
     await rig.objects.patch(namespaceType, 'shop', { metadata: { labels: { team: 'a' } } });
     await time.until(
@@ -365,7 +365,7 @@ describe('a director that starts and cannot read an object', () => {
       await objects.patch(realServerType, 'web', { spec: { state: 'Future' } });
       await objects.patch(addressPoolType, 'all', { spec: { keepReleasedSeconds: 2_000_000_000 } });
     });
-    const specsOf = ({ resources: { virtualServices, realServers, addressPools } }: DesiredView) =>
+    const specsOf = ({ resources: { virtualServices, realServers, addressPools } }: SourceSnapshot) =>
       [...virtualServices, ...realServers, ...addressPools].map(({ spec }) => spec);
     const first = await complete(source);
     assert.deepEqual(specsOf(first), specsOf(before));

@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { computeDigest, findDifferences } from '../../../../src/director/source/manifest-digest.ts';
+import {
+  computeManifestDigest,
+  findDifferingObjects,
+} from '../../../../src/director/source/manifest-digest.ts';
 import { addressPool } from '../../balancing/plan/world.ts';
 
 const pool = (name, range = '192.0.2.0/24') => addressPool(name, { addresses: [range] });
 const digestOf = (addressPools, version = '1') =>
-  computeDigest({ addressPools, virtualServices: [], realServers: [] }, version);
+  computeManifestDigest({ addressPools, virtualServices: [], realServers: [] }, version);
 const own = digestOf([pool('a'), pool('b')]);
 
 for (const [what, other, expected] of [
@@ -17,5 +20,5 @@ for (const [what, other, expected] of [
   ['a datagram of another kind', Buffer.from('LM'), undefined],
 ])
   it(`the digest of the manifests, compared with ${what}`, () => {
-    assert.deepEqual(findDifferences(own, other), expected);
+    assert.deepEqual(findDifferingObjects(own, other), expected);
   });

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { defaultDirectorConfiguration, formatObjectRef, objectRefOf, parseResource } from '#api';
 import { LvsError, type Logger } from '#base';
 import { ManifestSource } from '../../../../src/director/source/manifest-source.ts';
-import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
+import type { SourceSnapshot } from '../../../../src/director/source/desired-source.ts';
 import { groupResources, type ManifestFolder, type ManifestObject, type ManifestReading } from '#manifests';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { virtualServiceObject } from '../../../support/objects.ts';
@@ -88,7 +88,7 @@ function world(lastGood: readonly ManifestObject[] = []) {
     timers: time,
     logger,
   });
-  const changes: DesiredView[] = [];
+  const changes: SourceSnapshot[] = [];
   source.watch(() => changes.push(source.current()));
   const read = (next: ManifestReading | LvsError) => {
     answer.next = next;

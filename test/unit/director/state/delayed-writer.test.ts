@@ -11,7 +11,7 @@ function open({ mock: { timers } }: TestContext) {
       disk.tried.push(state);
       return !disk.isFull;
     },
-    delays: () => ({ quietMs: 100, longestMs: 300 }),
+    delays: () => ({ quietMs: 100, maxDelayMs: 300 }),
   });
   return { disk, writer, timers };
 }

@@ -12,7 +12,7 @@ const repository = path.resolve(import.meta.dirname, '../../../..');
 const store = (state: string): LastGoodStore => new LastGoodStore(state, new RecordingLogger());
 
 function read(manifests: string, state: string): ManifestReading {
-  return openManifestFolder(manifests, undefined, () => store(state).listDocuments()).read();
+  return openManifestFolder(manifests, undefined, () => store(state).readParseCache()).read();
 }
 
 async function save(reading: ManifestReading, state: string): Promise<void> {
@@ -47,12 +47,12 @@ describe('manifests that an earlier process has read', () => {
       const first = read(manifests.path, state.path);
       await save(first, state.path);
       assert.deepEqual(store(state.path).listNames(), new Set(first.objects.keys()), file);
-      const known = store(state.path).listDocuments();
+      const known = store(state.path).readParseCache();
       assert.equal(known.size, first.objects.size, `${file}: each object is known by its text`);
       const second = read(manifests.path, state.path);
       assert.deepEqual(resourcesOf(second), resourcesOf(first), file);
       await save(second, state.path);
-      assert.deepEqual(store(state.path).listDocuments(), known, `${file}: and stays known`);
+      assert.deepEqual(store(state.path).readParseCache(), known, `${file}: and stays known`);
     }
   });
 

@@ -8,8 +8,8 @@ import { after, beforeEach, describe, it } from 'node:test';
 import { defaultDirectorConfiguration, type DirectorMaintenance } from '#api';
 import { parseIpAddress, type Logger } from '#base';
 import { DirectorAgent } from '../../../../src/director/loop/agent.ts';
-import type { DesiredView } from '../../../../src/director/source/desired-source.ts';
-import type { OwnDirector } from '../../../../src/director/state/maintenance.ts';
+import type { SourceSnapshot } from '../../../../src/director/source/desired-source.ts';
+import type { OwnDirectorSpec } from '../../../../src/director/state/maintenance.ts';
 import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { computeDirectorReport } from '../../../../src/director/status/director-report.ts';
 import { Host } from '../../../../src/director/host/host.ts';
@@ -66,13 +66,13 @@ class World {
   readonly folder = mkdtempSync(join(tmpdir(), 'maintenance-'));
   readonly kernel = new ModelHost();
   readonly log: string[] = [];
-  own: OwnDirector | undefined = { generation: 1, maintenance: undefined };
+  own: OwnDirectorSpec | undefined = { generation: 1, maintenance: undefined };
   wallMs = 1_000_000;
   lastPublished: { reconcile: ReconcileResult; conditions: readonly DirectorCondition[] } | undefined;
   healthCheck: object | undefined;
   statusReporter: StatusReporter;
   agent: DirectorAgent;
-  #resources: DesiredView['resources'];
+  #resources: SourceSnapshot['resources'];
 
   constructor(healthCheck?: object) {
     folders.push(this.folder);
@@ -161,7 +161,7 @@ class World {
       health: new DirectorHealth({
         nowMs: () => this.wallMs,
         wallMs: () => this.wallMs,
-        checkStates: {
+        checker: {
           ...createFixedChecker((entry) => checkStates.get(entry)),
           setChecks: (checks: readonly Check[]) => {
             for (const { id, start } of checks) checkStates.set(id, firstCheckState(start, this.wallMs));
@@ -175,9 +175,9 @@ class World {
     return [statusReporter, agent];
   }
 
-  #last: DesiredView | undefined;
+  #last: SourceSnapshot | undefined;
 
-  #view(): DesiredView {
+  #view(): SourceSnapshot {
     if (this.#last?.cluster?.ownDirector === this.own && this.#last !== undefined) return this.#last;
     this.#last = {
       resources: this.#resources,

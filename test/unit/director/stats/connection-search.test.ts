@@ -18,7 +18,7 @@ async function search(chunks: readonly string[], limit = 10, later = chunks) {
     }
   });
   const directory = { name: 'one', reconcile: { desired: desire({}) }, ownerOf: () => undefined };
-  return parseConnectionList(await text(searcher.write(directory, { limit, seconds: 3 })));
+  return parseConnectionList(await text(searcher.streamResult(directory, { limit, seconds: 3 })));
 }
 
 describe('a search for connections', () => {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Caches } from '#base';
-import { startStats } from '../../../../src/director/stats/start-stats.ts';
-import { noHistory } from '../../../../src/director/host/uplink-history.ts';
+import { streamStats } from '../../../../src/director/stats/start-stats.ts';
+import { emptyUplinkHistory } from '../../../../src/director/host/uplink-history.ts';
 import { findEmptyServices } from '../../../../src/director/status/empty-services.ts';
 import { StatusReporter } from '../../../../src/director/status/status-reporter.ts';
 import { parseDirectorStats, type DirectorStats, type StatsQuery } from '#overview';
@@ -55,7 +55,7 @@ class World {
     director.read(this.#input).pass();
     const condition = { type: 'ManifestsRead', status: 'True', reason: 'Read', message: '' };
     this.#reporter.update({
-      view: {
+      sourceSnapshot: {
         resources: this.#input,
         problems: [],
         status: {},
@@ -70,13 +70,13 @@ class World {
         table: new Map(director.host.table),
         links,
         firewalls: [],
-        uplinkHistory: noHistory,
+        uplinkHistory: emptyUplinkHistory,
       },
       emptyServices: findEmptyServices(director.previous, new Map(director.host.table), new Caches()),
       ledger: { drains: director.drains },
-      result: { applied: [], failures: [] },
+      applyResult: { applied: [], failures: [] },
       failures: new Map(),
-      contested: [],
+      contestedVips: [],
       locate: ({ name }) => `${name}.yaml:1:1`,
     });
     return this;
@@ -112,7 +112,7 @@ class World {
       host: { traffic },
       health,
     };
-    const stats = parseDirectorStats((await Array.fromAsync(startStats(sources, query))).join(''));
+    const stats = parseDirectorStats((await Array.fromAsync(streamStats(sources, query))).join(''));
     return stats ?? assert.fail('it is no document');
   }
 

@@ -80,7 +80,7 @@ class Director {
           listen: (kind, listener) => void this.listeners.set(kind, listener),
         },
         onWeights: () => {},
-        onBasisChange: () => {},
+        onReasonChange: () => {},
       },
       ...more,
     };
