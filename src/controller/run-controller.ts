@@ -165,7 +165,7 @@ export async function runController(options: ControllerOptions): Promise<Control
       return chart?.problem;
     },
     get lastElectionAttemptMs() {
-      return election.attemptedMs;
+      return election.lastAttemptAtMs;
     },
     explainWeights: (key) => currentSessions?.session.explainWeights(key),
     stop: async () => {

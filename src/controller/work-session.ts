@@ -44,7 +44,7 @@ export interface SessionWork {
   createReconciler(
     kinds: TrackedKinds,
     enqueue: (key: string) => void,
-    reads: Pick<TrackedReads, 'share'>,
+    reads: Pick<TrackedReads, 'shareResult'>,
   ): Reconciler;
 }
 

@@ -181,7 +181,7 @@ export class Cluster {
       requestedMs: clock.nowMs,
       nowMs: clock.nowMs,
     };
-    const more = { entries: new Map(), held: evaluateRemoval(list, undefined)?.keys };
+    const more = { entries: new Map(), heldRemovals: evaluateRemoval(list, undefined)?.keys };
     for (const watcher of this.#watchers) this.#list(watcher, 'virtualServices', more);
     clock.after(5000, () => this.#watchers.forEach((watcher) => this.#list(watcher, 'virtualServices')));
   }

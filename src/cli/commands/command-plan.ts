@@ -8,7 +8,7 @@ import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { withYamlParser } from '../flags/cluster-flags.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { objectSourceFlags, readObjectSource } from '../flags/object-source.ts';
-import { unusableWarning } from '#runtime';
+import { unusableDataWarning } from '#runtime';
 import { createLogger } from '../process/logger.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
@@ -48,7 +48,7 @@ Exit status: 0 without changes, 3 with changes, 1 after an error.`,
       // Only the warning about unusable stored data is printed from the log, because the preview returns all other
       // problems itself.
       logger: createLogger({ level: 'warn' }, 'text', (line) => {
-        if (line.includes(unusableWarning)) io.err(line);
+        if (line.includes(unusableDataWarning)) io.err(line);
       }),
       netlinkDebug: netlinkDebugSink(io),
     };

@@ -142,7 +142,7 @@ export interface GatewayReconcilerOptions {
   readonly clock: Clock;
   readonly enqueue: (key: string) => void;
   /** Shares one computed result between reconciles, and tracks what it has read. */
-  readonly reads: Pick<TrackedReads, 'share'>;
+  readonly reads: Pick<TrackedReads, 'shareResult'>;
 }
 
 const done: WorkResult = { kind: 'done' };

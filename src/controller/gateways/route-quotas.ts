@@ -26,7 +26,7 @@ interface RouteQuotasOptions {
   readonly kinds: TrackedKinds;
   readonly quotas: Quotas;
   readonly logger: Pick<Logger, 'warn'>;
-  readonly reads: Pick<TrackedReads, 'share'>;
+  readonly reads: Pick<TrackedReads, 'shareResult'>;
   readonly enqueue: (key: string) => void;
 }
 
@@ -61,7 +61,7 @@ export class RouteQuotas {
 
   constructor(options: RouteQuotasOptions) {
     this.#options = options;
-    this.refresh = options.reads.share(`${quotasKind} all`, () => this.#compute());
+    this.refresh = options.reads.shareResult(`${quotasKind} all`, () => this.#compute());
   }
 
   routesOverQuotaOf(gateway: ObjectKey): RoutesOverQuota | undefined {

@@ -193,7 +193,7 @@ export class ViewBuilder {
 
   #isFirstList(name: ViewedKind): boolean {
     const { state } = this.#kinds[name].store;
-    return state.kind === 'synced' && state.lists === 1;
+    return state.kind === 'synced' && state.listCount === 1;
   }
 }
 

@@ -1,7 +1,7 @@
 import { isEqualJson, isLvsError, isSameMap, type IpAddress, type Logger, type Timers } from '#base';
 import { Checker, sharedNowMs, startProbeWorker } from '#health';
 import type { DesiredState } from '#plan';
-import { isDropping, readConntrack, type ConntrackReading, type TransitionLog } from '#runtime';
+import { hasConntrackDropped, readConntrack, type ConntrackReading, type TransitionLog } from '#runtime';
 import type { HealthState } from '../health/director-health.ts';
 import type { HostState } from '../host/host-state.ts';
 import type { HostTraffic } from '../host/host-traffic.ts';
@@ -125,7 +125,8 @@ export class EvidenceWatch {
     if (isDue) {
       this.#lastReadMs = nowMs;
       const conntrack = readConntrack();
-      if (isDropping(this.#conntrack, conntrack)) this.#conntrackFullUntilMs = nowMs + conntrackFullMs;
+      if (hasConntrackDropped(this.#conntrack, conntrack))
+        this.#conntrackFullUntilMs = nowMs + conntrackFullMs;
       this.#conntrack = conntrack;
       this.#capacity = this.#capacityWatch.read(this.#serviceIndex, conntrack, nowMs);
       this.#trafficWatch.readCounters(this.#serviceIndex, nowMs);

@@ -2,7 +2,7 @@ import {
   Caches,
   emptyMap,
   isEqualJson,
-  isSameInputs,
+  hasSameFields,
   keepIfEqual,
   listEdits,
   type Clock,
@@ -200,7 +200,7 @@ export class DirectorHealth {
     const { desired: effective = result.desired, refusing = emptyMap } =
       this.#options.refusing?.apply(result.desired, caches) ?? {};
     const next = { ...this.#state, memory, refusing, isProberLate, problems };
-    if (!isSameInputs(this.#state, next)) this.#state = { ...next, clockOffsetMs: wallMs() - now };
+    if (!hasSameFields(this.#state, next)) this.#state = { ...next, clockOffsetMs: wallMs() - now };
     return {
       desired: effective,
       health: this.#state,

@@ -1,4 +1,4 @@
-import { isLvsError, isSameInputs, keepIfEqual } from '#base';
+import { isLvsError, hasSameFields, keepIfEqual } from '#base';
 import { conntrackPath, emptyPacketRules, hasTrait, type HostNetwork, type PacketRules } from '#host-network';
 import type { HostOptions, HostState } from './host-state.ts';
 
@@ -72,7 +72,7 @@ export class HostRules {
       stateRules,
       refusedChains,
     };
-    return !isSameInputs(last, this.#state);
+    return !hasSameFields(last, this.#state);
   }
 
   /** Rereads the rules in the background. The next `observe`, a second later, sees the result. */

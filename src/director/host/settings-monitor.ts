@@ -1,5 +1,5 @@
 import type { DirectorConfiguration } from '#api';
-import { isSameInputs, type Logger } from '#base';
+import { hasSameFields, type Logger } from '#base';
 import { listSettingWarnings, type SettingFacts } from '#failover';
 import { nodePathAddress, nodePathDevices, type ObservedAddress } from '#host-network';
 import type { ProblemStatus } from '../source/desired-source.ts';
@@ -66,7 +66,7 @@ export class SettingsMonitor {
   }
 
   check(facts: HostFacts): readonly ProblemStatus[] {
-    if (isSameInputs(this.#facts, facts)) return this.#problems;
+    if (hasSameFields(this.#facts, facts)) return this.#problems;
     this.#facts = facts;
     const known = new Set(this.#problems.map(({ message }) => message));
     this.#problems = [

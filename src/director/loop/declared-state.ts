@@ -3,7 +3,7 @@ import {
   Caches,
   cacheSlot,
   isEqualJson,
-  isSameInputs,
+  hasSameFields,
   runToCompletion,
   type Clock,
   type IpAddress,
@@ -162,7 +162,7 @@ export class DeclaredState {
     };
     const last = this.#last;
     if (last === undefined) return this.#planFirst(input, snapshot.resources);
-    if (isSameInputs(last.input, { ...input, lastAccepted: last.input.lastAccepted })) return last.state;
+    if (hasSameFields(last.input, { ...input, lastAccepted: last.input.lastAccepted })) return last.state;
     return this.#plan({ ...input, lastAccepted: last.state.acceptedVersions });
   }
 
@@ -192,7 +192,7 @@ export class DeclaredState {
     };
     const input = {
       ...rest,
-      allocations: isSameInputs(allocations, recoveredAllocations) ? allocations : recoveredAllocations,
+      allocations: hasSameFields(allocations, recoveredAllocations) ? allocations : recoveredAllocations,
     };
     const { rejections } = runToCompletion(planServices(input, this.#caches));
     const hasErrors = rejections.some(({ severity }) => severity === 'error');

@@ -1,5 +1,5 @@
 import { formatErrorForUser, type Problem } from '#base';
-import { retrySaving } from '#runtime';
+import { retryFailedSaves } from '#runtime';
 import type { Host } from '../host/host.ts';
 import type { Follower } from './follower.ts';
 
@@ -11,7 +11,7 @@ export function createFailureFollower(host: Pick<Host, 'failedRepairs'>, stateDi
   let writeFailures: readonly string[] = [];
   return {
     follow({ isDriftCheck }) {
-      if (isDriftCheck) writeFailures = retrySaving(stateDirectory);
+      if (isDriftCheck) writeFailures = retryFailedSaves(stateDirectory);
       const problems = [
         ...writeFailures.map((message): Problem => ({ reason: 'WriteFailed', message })),
         ...host.failedRepairs.map((error): Problem => ({

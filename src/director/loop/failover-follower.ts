@@ -4,7 +4,7 @@ import {
   formatErrorForUser,
   ipBits,
   isEqualJson,
-  isSameInputs,
+  hasSameFields,
   type Clock,
   type Logger,
 } from '#base';
@@ -89,7 +89,7 @@ export class FailoverFollower implements Follower {
     if (
       isDriftCheck ||
       nowMs + timerSlackMs >= (this.dueAtMs ?? 0) ||
-      !isSameInputs(this.#lastInputs, inputs)
+      !hasSameFields(this.#lastInputs, inputs)
     )
       this.#update(
         {

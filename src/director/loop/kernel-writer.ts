@@ -1,5 +1,5 @@
 import type { DirectorMetrics } from '../endpoint/director-metrics.ts';
-import { isSameInputs, type Clock, type Logger } from '#base';
+import { hasSameFields, type Clock, type Logger } from '#base';
 import { isRepair, listStartingVips, type ChangePlan } from '#plan';
 import {
   applyChanges,
@@ -65,7 +65,7 @@ export class KernelWriter {
     const inputs = { desired, isComplete, version, table, rules: plan.packetRules };
     // If the same plan was fully applied before, nothing is written. Otherwise a write that the host accepts without
     // effect would be repeated each second.
-    const dueChanges = isSameInputs(this.#lastAppliedInputs, inputs) ? [] : plan.changes;
+    const dueChanges = hasSameFields(this.#lastAppliedInputs, inputs) ? [] : plan.changes;
     const withoutEarlyReleases = this.#releases.withoutDelayedReleases(
       dueChanges,
       desired,

@@ -1,5 +1,5 @@
 import { formatObjectRef, objectRefOf, type DirectorConfiguration } from '#api';
-import { Caches, diffLists, isEqualJson, isSameInputs, keepIfEqual, type Logger } from '#base';
+import { Caches, diffLists, isEqualJson, hasSameFields, keepIfEqual, type Logger } from '#base';
 import { conntrackPath } from '#host-network/pure';
 import { reportContestedVips, reportVipFaults, type DesiredState, type Rejection } from '#plan';
 import type { Host } from '../host/host.ts';
@@ -59,7 +59,7 @@ export class ResultPublisher {
     // These objects are new in each reconcile, but their values keep their identity, so they are compared field by
     // field.
     const parts = [rest, host, [...failures.values()]];
-    const isSame = parts.every((part, at) => isSameInputs(this.#lastInputs[at] ?? {}, part));
+    const isSame = parts.every((part, at) => hasSameFields(this.#lastInputs[at] ?? {}, part));
     // A full check, which periodically reads the whole host, always publishes. That also repeats the writes that have
     // failed.
     if (isSame && !reconciled.isFull && applyResult.applied.length === 0) return;

@@ -1,5 +1,5 @@
 import { addressOfName, requestedPorts, type VirtualAddressSpec, type VirtualServiceResource } from '#api';
-import { Caches, emptyMap, isEqualJson, isSameInputs, keepIfEqual, objectKey, withEdits } from '#base';
+import { Caches, emptyMap, isEqualJson, hasSameFields, keepIfEqual, objectKey, withEdits } from '#base';
 import type { WatchedKind } from '#cluster';
 import {
   effectiveVirtualService,
@@ -90,7 +90,7 @@ export class ClusterObjects {
         new Map<string, VirtualAddressSpec | undefined>(records),
       ),
     };
-    if (!isSameInputs(last, next)) this.#current = next;
+    if (!hasSameFields(last, next)) this.#current = next;
   }
 
   #takeChanges<Value>(kind: WatchedKind<Value>): Map<string, Value | undefined> {

@@ -1,4 +1,4 @@
-import { formatCidr, networkOfHost, overlapsNetworks, type Cidr, type IpAddress } from '#base';
+import { formatCidr, singleAddressCidr, overlapsNetworks, type Cidr, type IpAddress } from '#base';
 
 /**
  * The sources from which connections can reach a Gateway without passing a proxy. None of them may be trusted to send
@@ -26,7 +26,7 @@ export function findProxySenderProblem(
   if (senders.length === 0) return undefined;
   if (snatRemedy !== undefined) return `needs the address of the proxy, which SNAT hides; ${snatRemedy}`;
   for (const sender of senders) {
-    const node = nodeAddresses.find((ip) => overlapsNetworks(sender, [networkOfHost(ip)]));
+    const node = nodeAddresses.find((ip) => overlapsNetworks(sender, [singleAddressCidr(ip)]));
     const covered = [
       sender.prefixLength === 0 && 'all addresses',
       node !== undefined && `the address ${node} of a director or node`,

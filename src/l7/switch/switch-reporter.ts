@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { isEqualJson, isLvsError, formatErrorForUser, type Clock, type Logger } from '#base';
 import type { Responses } from '#overview';
-import { warnUnusable, retrySaving } from '#runtime';
+import { warnUnusable, retryFailedSaves } from '#runtime';
 import { hasLimits } from './configuration/request-limits.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { findReachedLimit, readLimitRejections } from './haproxy/counters.ts';
@@ -148,7 +148,7 @@ export class SwitchReporter {
     this.#runtimeProblems = [
       ...describeReachedLimits(report, this.#lastReport, limits),
       ...switchLimitMessages,
-      ...retrySaving(stateDirectory),
+      ...retryFailedSaves(stateDirectory),
       ...(watchdog.failure === undefined ? [] : [formatErrorForUser(watchdog.failure)]),
     ];
     this.#lastReport = report;

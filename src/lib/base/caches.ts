@@ -14,7 +14,7 @@ export interface CacheSlot<in out Value> {
  * @param isEqual how `Caches.keep` compares a new value with the last one
  */
 export function cacheSlot<Value extends object>(
-  isEqual: (a: Value, b: Value) => boolean = isSameInputs,
+  isEqual: (a: Value, b: Value) => boolean = hasSameFields,
 ): CacheSlot<Value> {
   return { isEqual };
 }
@@ -48,8 +48,8 @@ export class Caches {
    * Returns the place where a computation keeps its last state. The caller must replace that state, and never change
    * it.
    */
-  slot<State>(name: CacheSlot<State>): { last: State | undefined } {
-    return this.#slotOf(name);
+  slot<State>(slotKey: CacheSlot<State>): { last: State | undefined } {
+    return this.#slotOf(slotKey);
   }
 
   #slotOf<State>(cacheKey: object): { last: State | undefined } {
@@ -69,16 +69,16 @@ export class Caches {
     let memos = this.#memos.get(compute);
     if (memos === undefined) this.#memos.set(compute, (memos = new WeakMap()));
     const last = memos.get(subject);
-    if (last !== undefined && isSameInputs(last.inputs, inputs)) return last.result as Result;
+    if (last !== undefined && hasSameFields(last.inputs, inputs)) return last.result as Result;
     const result = compute(subject, inputs, this);
     memos.set(subject, { inputs, result });
     return result;
   }
 
   /** Returns the last value in a slot if the new one equals it, so that later computations recognise it by identity. */
-  keep<Value>(name: CacheSlot<Value>, value: NoInfer<Value>): Value {
-    const slot = this.slot(name);
-    if (slot.last === undefined || !name.isEqual(slot.last, value)) slot.last = value;
+  keep<Value>(slotKey: CacheSlot<Value>, value: NoInfer<Value>): Value {
+    const slot = this.slot(slotKey);
+    if (slot.last === undefined || !slotKey.isEqual(slot.last, value)) slot.last = value;
     return slot.last;
   }
 
@@ -255,7 +255,7 @@ export class Caches {
       cacheKey,
     );
     const { last } = slot;
-    const hasSameInputs = last === undefined || isSameInputs(last.inputs, inputs);
+    const hasSameInputs = last === undefined || hasSameFields(last.inputs, inputs);
     if (last !== undefined && hasSameInputs && isSameList(last.maps, maps)) return last.result;
     const edits = new Map<Key, Result | undefined>();
     const visit = (key: Key) => edits.has(key) || edits.set(key, compute(key, last?.result.get(key)));
@@ -286,7 +286,7 @@ function listOf<Value, Item>(
 }
 
 /** Whether two records have the same fields: identical values, or lists of identical elements. */
-export function isSameInputs(a: object, b: object): boolean {
+export function hasSameFields(a: object, b: object): boolean {
   if (a === b) return true;
   for (const name in b) if (!isSame((a as Inputs)[name], (b as Inputs)[name])) return false;
   for (const name in a) if (!(name in b)) return false;

@@ -8,7 +8,7 @@
 export { append, flatten } from './append.ts';
 export { assert, unreachable } from './assert.ts';
 export { attempt, orUndefined } from './attempt.ts';
-export { Caches, cacheSlot, isSameInputs, createMapSum } from './caches.ts';
+export { Caches, cacheSlot, hasSameFields, createMapSum } from './caches.ts';
 export { formatTime, pause, type Clock, type Timers } from './clock.ts';
 export { cutCommonEnds, diffLists, type ListChanges } from './diff-lists.ts';
 export { emptyMap, haveSameOrder, inOrderOf, listEdits, withEdits } from './edited-map.ts';
@@ -53,7 +53,7 @@ export {
   containsNetwork,
   isPlaceholderVip,
   mergeNetworks,
-  networkOfHost,
+  singleAddressCidr,
   networksOfRange,
   overlapsNetworks,
 } from './networks.ts';

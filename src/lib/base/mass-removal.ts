@@ -21,7 +21,7 @@ export interface ListComparison {
   readonly knownCount: number;
   readonly listedCount: number;
   /** Whether there are other signs that entries exist, although none is known yet. @default false */
-  readonly isExpected?: boolean;
+  readonly expectsEntries?: boolean;
   /** When the list was requested. Its content may be that old. */
   readonly requestedMs: number;
   readonly nowMs: number;
@@ -51,7 +51,7 @@ export function evaluateRemoval(
 }
 
 function isMassRemoval(list: ListComparison, { fraction, entries }: RemovalLimits): boolean {
-  const { removed, knownCount, listedCount, isExpected = false } = list;
-  if (listedCount === 0) return knownCount > 0 || isExpected;
+  const { removed, knownCount, listedCount, expectsEntries = false } = list;
+  if (listedCount === 0) return knownCount > 0 || expectsEntries;
   return removed.size > entries && removed.size > knownCount * fraction;
 }

@@ -20,7 +20,7 @@ export function isPlaceholderVip(ip: IpAddress): boolean {
   return ip === placeholderVip[ipFamily(ip)];
 }
 
-export function networkOfHost(address: IpAddress): Cidr {
+export function singleAddressCidr(address: IpAddress): Cidr {
   return { address, prefixLength: ipBits(ipFamily(address)) };
 }
 

@@ -39,7 +39,7 @@ const timeoutMs = 5000;
  * requests, so a compromised director cannot use it there.
  */
 export const directorAudience = 'networking.lvs-operator.io/directors';
-/** These paths require that audience. Prometheus reads `/metrics` with an ordinary token. */
+/** These paths require a token for `directorAudience`. Prometheus reads `/metrics` with an ordinary token. */
 const directorPaths = new Set(['/v1/counters']);
 
 /**
@@ -53,10 +53,10 @@ export class AccessReview {
   readonly #options: AccessReviewOptions;
   readonly #allowed = new Map<string, CachedDecision>();
   readonly #denied = new Map<string, CachedDecision>();
-  readonly #running = new Map<string, Promise<AccessDecision>>();
+  readonly #runningReviews = new Map<string, Promise<AccessDecision>>();
   /** Running reviews by client. */
   readonly #runningByClient = new Map<string, number>();
-  readonly #unknownTokens = new RateLimit(unknownTokenRate);
+  readonly #unknownTokenLimit = new RateLimit(unknownTokenRate);
   #lastFailure = '';
 
   constructor(options: AccessReviewOptions) {
@@ -77,25 +77,25 @@ export class AccessReview {
     const allowedEntry = this.#allowed.get(key);
     const cached = allowedEntry ?? this.#denied.get(key);
     if (cached !== undefined && nowMs < cached.untilMs) return cached.decision;
-    const running = this.#running.get(key);
+    const running = this.#runningReviews.get(key);
     if (running !== undefined) return running;
     if (allowedEntry === undefined && !this.#mayReviewUnknownToken(client, nowMs)) return 'unavailable';
-    if (this.#running.size >= maxReviews) return 'unavailable';
+    if (this.#runningReviews.size >= maxReviews) return 'unavailable';
     this.#runningByClient.set(client, (this.#runningByClient.get(client) ?? 0) + 1);
     const review = this.#review(key, token, path).finally(() => {
-      this.#running.delete(key);
+      this.#runningReviews.delete(key);
       const remainingCount = (this.#runningByClient.get(client) ?? 1) - 1;
       if (remainingCount === 0) this.#runningByClient.delete(client);
       else this.#runningByClient.set(client, remainingCount);
     });
-    this.#running.set(key, review);
+    this.#runningReviews.set(key, review);
     return review;
   }
 
   #mayReviewUnknownToken(client: string, nowMs: number): boolean {
-    if (this.#running.size >= maxUnknownReviews) return false;
+    if (this.#runningReviews.size >= maxUnknownReviews) return false;
     if ((this.#runningByClient.get(client) ?? 0) >= maxUnknownPerClient) return false;
-    return this.#unknownTokens.take(client, nowMs);
+    return this.#unknownTokenLimit.take(client, nowMs);
   }
 
   async #review(key: string, token: string, path: string): Promise<AccessDecision> {
@@ -118,7 +118,7 @@ export class AccessReview {
     this.#allowed.delete(key);
     this.#denied.delete(key);
     const untilMs = clock.monotonicMs() + (isAllowed ? allowedTtlMs : deniedTtlMs);
-    remember(isAllowed ? this.#allowed : this.#denied, key, { decision, untilMs });
+    cacheDecision(isAllowed ? this.#allowed : this.#denied, key, { decision, untilMs });
     return decision;
   }
 
@@ -161,7 +161,7 @@ export class AccessReview {
 }
 
 /** Drops the oldest entries above the limit. */
-function remember(cache: Map<string, CachedDecision>, key: string, entry: CachedDecision): void {
+function cacheDecision(cache: Map<string, CachedDecision>, key: string, entry: CachedDecision): void {
   cache.set(key, entry);
   for (const oldest of cache.keys()) {
     if (cache.size <= maxCachedDecisions) return;

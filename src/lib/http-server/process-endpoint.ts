@@ -58,7 +58,7 @@ export async function openProcessEndpoint(options: ProcessEndpointOptions): Prom
   const loop = new EventLoopWatch({ clock, timers }, (lagSeconds) =>
     metrics.observe('lvs_operator_event_loop_lag_seconds', {}, lagSeconds),
   );
-  metrics.provideProcess();
+  metrics.provideProcessMetrics();
   metrics.provide('lvs_operator_build_info', () => [[{ version, nodejs: process.version }, 1]]);
   const pages = new Map<string, Page>([
     ['/healthz', healthPage(() => [checkEventLoop(loop), ...options.liveness()])],

@@ -22,8 +22,8 @@ const commonName = objectId('550403');
 const subjectAltName = objectId('551d11');
 const basicConstraints = objectId('551d13');
 const keyUsage = objectId('551d0f');
-const subjectKey = objectId('551d0e');
-const authorityKey = objectId('551d23');
+const subjectKeyIdentifier = objectId('551d0e');
+const authorityKeyIdentifier = objectId('551d23');
 const extendedKeyUsage = objectId('551d25');
 const serverAuthentication = objectId('2b06010505070301');
 
@@ -52,8 +52,8 @@ export function makeCertificate(name: string, nowMs: number, serial: Uint8Array)
       sequence(
         extension(subjectAltName, sequence(der(0x82, Buffer.from(name)))),
         extension(basicConstraints, sequence()),
-        extension(subjectKey, der(0x04, keyId)),
-        extension(authorityKey, sequence(der(0x80, keyId))),
+        extension(subjectKeyIdentifier, der(0x04, keyId)),
+        extension(authorityKeyIdentifier, sequence(der(0x80, keyId))),
         extension(keyUsage, der(0x03, Buffer.from([7, 0x80]))),
         extension(extendedKeyUsage, sequence(serverAuthentication)),
       ),

@@ -14,7 +14,7 @@ export interface BackoffOptions {
 export class Backoff {
   readonly #options: BackoffOptions;
   #failures = 0;
-  #lastAtMs = Number.NEGATIVE_INFINITY;
+  #delayEndMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: BackoffOptions) {
     this.#options = options;
@@ -26,10 +26,10 @@ export class Backoff {
    */
   nextDelayMs(nowMs: number): number {
     const { firstMs, longestMs, forgetMs, random } = this.#options;
-    if (nowMs - this.#lastAtMs >= forgetMs) this.#failures = 0;
+    if (nowMs - this.#delayEndMs >= forgetMs) this.#failures = 0;
     const step = backoffStepMs(this.#failures, firstMs, longestMs);
     this.#failures++;
-    this.#lastAtMs = nowMs + step;
+    this.#delayEndMs = nowMs + step;
     return step / 2 + (random() * step) / 2;
   }
 }

@@ -18,10 +18,10 @@ export interface ListPage {
 }
 
 /**
- * With `isReserved`, a request uses the connection that is reserved for the Lease, so that it never waits behind
- * others.
+ * With `usesLeaseConnection`, a request uses the connection that is reserved for the Lease, so that it never waits
+ * behind others.
  */
-export type CallOptions = Pick<KubeRequest, 'timeoutMs' | 'signal' | 'isReserved'>;
+export type CallOptions = Pick<KubeRequest, 'timeoutMs' | 'signal' | 'usesLeaseConnection'>;
 
 export interface ApplyOptions extends CallOptions {
   readonly fieldManager: string;

@@ -2,7 +2,7 @@ import net from 'node:net';
 import type { Duplex } from 'node:stream';
 import tls from 'node:tls';
 import type { Credentials } from './credentials.ts';
-import { addressOf, openTunnel } from './proxy-tunnel.ts';
+import { hostAndPortOf, openTunnel } from './proxy-tunnel.ts';
 
 const connectTimeoutMs = 10_000;
 /** TCP probes a silent connection after this time. */
@@ -12,10 +12,10 @@ export const keepAliveDelayMs = 60_000;
  * Returns a function that connects to the API server. That function returns the socket at once, without waiting for the
  * connection, so that a connection pool can count what it opens.
  */
-export function createConnector({ server, proxy, tls: material }: Credentials): () => Duplex {
-  const { ca, cert, key, isUnverified, serverName } = material;
+export function createConnector({ server, proxy, tls: tlsSettings }: Credentials): () => Duplex {
+  const { ca, cert, key, isUnverified, serverName } = tlsSettings;
   const url = new URL(server);
-  const address = addressOf(url);
+  const address = hostAndPortOf(url);
   const secureContext = tls.createSecureContext({ ca, cert, key });
   // As in kubectl, an empty server name counts as unset, and an IPv6 address may be in brackets.
   const name = serverName?.replace(/^\[(.*)\]$/, '$1') || address.host;

@@ -44,8 +44,8 @@ export interface InClusterOptions {
 }
 
 /**
- * The credentials of the pod's service account. These are two small files, for which client-node would need 14 MB of
- * memory.
+ * Returns the credentials of the pod's service account. It reads their two small files itself, because loading
+ * `@kubernetes/client-node` for that would take 14 MB of memory.
  */
 export function inClusterCredentials(options: InClusterOptions): CredentialSource {
   const { host, port, folder = '/var/run/secrets/kubernetes.io/serviceaccount' } = options;

@@ -15,7 +15,7 @@ const eventType: ResourceType = {
   isNamespaced: true,
 };
 
-/** The object of an event. */
+/** The object that an event is about. */
 export interface ObjectReference {
   readonly apiVersion: string;
   readonly kind: string;
@@ -67,7 +67,7 @@ interface Series {
 }
 
 /** A repetition within this time belongs to the same series, as in client-go. */
-const seriesLastsMs = 6 * 60_000;
+const seriesTimeoutMs = 6 * 60_000;
 /** Repetitions within this time are written together. */
 const seriesDelayMs = 10_000;
 /** The rate limit for one object, as in client-go: 25 events at once, then one in five minutes. */
@@ -134,7 +134,7 @@ export class EventRecorder {
     const nowMs = clock.monotonicMs();
     const key = seriesKey(note);
     const last = this.#series.get(key);
-    if (last !== undefined && nowMs - last.lastMs < seriesLastsMs) {
+    if (last !== undefined && nowMs - last.lastMs < seriesTimeoutMs) {
       last.count++;
       this.#options.onOutcome?.('repeated');
       last.lastMs = nowMs;
@@ -148,7 +148,7 @@ export class EventRecorder {
     }
     if (last !== undefined) this.#forget(key, last);
     if (this.#series.size >= maxSeries) this.#forgetOldSeries(nowMs);
-    this.#series.set(key, this.#begin(note, nowMs));
+    this.#series.set(key, this.#createSeries(note, nowMs));
     this.#queue.add(key);
   }
 
@@ -159,7 +159,7 @@ export class EventRecorder {
     this.#series.clear();
   }
 
-  #begin(note: EventNote, nowMs: number): Series {
+  #createSeries(note: EventNote, nowMs: number): Series {
     const { clock, random } = this.#options;
     const wallMs = clock.wallMs();
     const suffix = Array.from({ length: 4 }, () => hex(random() * 0x10000, 4)).join('');
@@ -183,7 +183,7 @@ export class EventRecorder {
    */
   #forgetOldSeries(nowMs: number): void {
     for (const [key, series] of this.#series)
-      if (nowMs - series.lastMs >= seriesLastsMs && series.writtenCount === series.count)
+      if (nowMs - series.lastMs >= seriesTimeoutMs && series.writtenCount === series.count)
         this.#forget(key, series);
     if (this.#series.size < maxSeries) return;
     const byNamespace = Map.groupBy(this.#series, ([, { namespace }]) => namespace);
@@ -203,8 +203,8 @@ export class EventRecorder {
     if (series === undefined || series.count === series.writtenCount) return { kind: 'done' };
     const { count } = series;
     try {
-      if (series.writtenCount === 0) await this.#create(series);
-      else await this.#continue(series);
+      if (series.writtenCount === 0) await this.#createEvent(series);
+      else await this.#patchSeries(series);
       if (series.writtenCount === 0) this.#options.onOutcome?.('written');
       series.writtenCount = count;
     } catch (error) {
@@ -217,7 +217,7 @@ export class EventRecorder {
     return { kind: 'done' };
   }
 
-  async #create(series: Series): Promise<void> {
+  async #createEvent(series: Series): Promise<void> {
     const { client, reportingController, reportingInstance } = this.#options;
     const { regarding, type, reason, action, note } = series.note;
     try {
@@ -241,13 +241,13 @@ export class EventRecorder {
     }
   }
 
-  async #continue(series: Series): Promise<void> {
+  async #patchSeries(series: Series): Promise<void> {
     try {
       await this.#options.client.mergePatch(eventType, series, { series: seriesOf(series) });
     } catch (error) {
       // The API server deletes events after an hour.
       if (!isKubeError(error, 'LVS_KUBE_NOT_FOUND')) throw error;
-      await this.#create(series);
+      await this.#createEvent(series);
     }
   }
 }

@@ -1,7 +1,7 @@
 /** The scheduling state of one group of keys. */
 interface GroupState {
   /** The turn of the group's next key. */
-  next: number;
+  nextTurn: number;
   /** How long the group's last key took. */
   costMs: number;
 }
@@ -27,10 +27,10 @@ export class FairTurns {
 
   /** @returns the turn of another key of this group. Lower turns come first. */
   take(group: string): number {
-    const state = this.#groups.get(group) ?? { next: 0, costMs: this.#minCostMs };
+    const state = this.#groups.get(group) ?? { nextTurn: 0, costMs: this.#minCostMs };
     // An idle group accumulates no credit.
-    const turn = Math.max(state.next, this.#virtualTime);
-    this.#groups.set(group, { ...state, next: turn + state.costMs });
+    const turn = Math.max(state.nextTurn, this.#virtualTime);
+    this.#groups.set(group, { ...state, nextTurn: turn + state.costMs });
     if (this.#groups.size > maxGroups) this.#forgetIdle();
     return turn;
   }
@@ -47,6 +47,7 @@ export class FairTurns {
   }
 
   #forgetIdle(): void {
-    for (const [group, { next }] of this.#groups) if (next <= this.#virtualTime) this.#groups.delete(group);
+    for (const [group, { nextTurn }] of this.#groups)
+      if (nextTurn <= this.#virtualTime) this.#groups.delete(group);
   }
 }

@@ -33,8 +33,9 @@ export class KubeError extends LvsError {
   }
 
   /**
-   * Whether the API server rejected the request because of a missing permission, a quota, a policy or a webhook. A
-   * webhook that does not respond counts too. A terminating namespace does not.
+   * Whether the API server rejected the request. That covers the codes `LVS_KUBE_DENIED` (HTTP 401 or 403: a missing
+   * permission, a quota, a policy or a webhook) and `LVS_KUBE_REFUSED` (a 4xx without a code of its own, such as for an
+   * invalid object). A webhook that does not respond counts too. A terminating namespace does not.
    */
   get isRejection(): boolean {
     if (this.answer.includes('because it is being terminated')) return false;
@@ -43,8 +44,8 @@ export class KubeError extends LvsError {
   }
 
   /**
-   * Whether a role lacks the permission. The authorizer has one wording for that; other denials are quotas and
-   * policies.
+   * Whether the credentials are invalid (401) or a role lacks the permission. The authorizer has one wording for the
+   * latter; other denials come from quotas and policies.
    */
   get isRightMissing(): boolean {
     const { code, status, answer: serverMessage } = this;

@@ -28,11 +28,12 @@ export interface KubeconfigOptions {
  */
 export function kubeconfigCredentials(options: KubeconfigOptions): CredentialSource {
   let last: { text: string; config: KubeConfig; login?: PluginCredential | undefined } | undefined;
-  let reading: Promise<Credentials> | undefined;
-  const read = async (isRejected: boolean): Promise<Credentials> => {
+  let pendingRead: Promise<Credentials> | undefined;
+  const read = async (wereCredentialsRejected: boolean): Promise<Credentials> => {
     const files = await readFiles(options);
     const text = JSON.stringify(files);
-    if (isRejected || last?.text !== text) last = { text, config: await parseKubeconfig(files, options) };
+    if (wereCredentialsRejected || last?.text !== text)
+      last = { text, config: await parseKubeconfig(files, options) };
     try {
       if (options.user !== undefined) last.login = await logIn(last.config, last.login, options.user);
       return await credentialsOf(
@@ -45,7 +46,9 @@ export function kubeconfigCredentials(options: KubeconfigOptions): CredentialSou
     }
   };
   // Concurrent requests share one reading, so that a plugin asks for one login.
-  return { read: (isRejected) => (reading ??= read(isRejected).finally(() => (reading = undefined))) };
+  return {
+    read: (isRejected) => (pendingRead ??= read(isRejected).finally(() => (pendingRead = undefined))),
+  };
 }
 
 /**
@@ -211,26 +214,26 @@ async function credentialsOf(config: KubeConfig, options: KubeconfigOptions): Pr
   const cluster = config.getCurrentCluster();
   if (cluster === null) throw configError(options, 'its current context names no cluster');
   const proxy = findProxy(cluster.server, cluster.proxyUrl, options.user?.terminal.env ?? {});
-  const found: Parameters<KubeConfig['applyToHTTPSOptions']>[0] = { headers: {} };
+  const httpsOptions: Parameters<KubeConfig['applyToHTTPSOptions']>[0] = { headers: {} };
   // client-node would build an agent for the proxy, and rejects forms that kubectl accepts.
   const clusters = [{ ...cluster, proxyUrl: undefined }];
-  await Object.assign(Object.create(config) as KubeConfig, { clusters }).applyToHTTPSOptions(found);
+  await Object.assign(Object.create(config) as KubeConfig, { clusters }).applyToHTTPSOptions(httpsOptions);
   const headers: Record<string, string | string[]> = impersonationHeaders(config.getCurrentUser());
-  for (const [name, value] of Object.entries(found.headers ?? {})) {
+  for (const [name, value] of Object.entries(httpsOptions.headers ?? {})) {
     if (typeof value === 'string') headers[name.toLowerCase()] = value.trim();
   }
-  if (typeof found.auth === 'string')
-    headers['authorization'] = `Basic ${Buffer.from(found.auth).toString('base64')}`;
+  if (typeof httpsOptions.auth === 'string')
+    headers['authorization'] = `Basic ${Buffer.from(httpsOptions.auth).toString('base64')}`;
   return {
     server: cluster.server.replace(/\/+$/, ''),
     ...(proxy === undefined ? {} : { proxy }),
     headers,
     tls: {
-      ...pem('ca', found.ca),
-      ...pem('cert', found.cert),
-      ...pem('key', found.key),
+      ...pem('ca', httpsOptions.ca),
+      ...pem('cert', httpsOptions.cert),
+      ...pem('key', httpsOptions.key),
       ...(cluster.tlsServerName === undefined ? {} : { serverName: cluster.tlsServerName }),
-      isUnverified: found.rejectUnauthorized === false,
+      isUnverified: httpsOptions.rejectUnauthorized === false,
     },
   };
 }

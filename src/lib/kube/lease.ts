@@ -75,14 +75,14 @@ export class LeaderElection {
   #observed: ObservedLease | undefined;
   #activeRun: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
   #lastFailure = '';
-  #attemptedMs: number;
+  #lastAttemptAtMs: number;
 
   constructor(options: LeaderElectionOptions) {
     this.#options = options;
     this.leaseDurationMs = options.leaseDurationMs ?? 15_000;
     this.#renewDeadlineMs = options.renewDeadlineMs ?? 10_000;
     this.#retryPeriodMs = options.retryPeriodMs ?? 2000;
-    this.#attemptedMs = options.clock.monotonicMs();
+    this.#lastAttemptAtMs = options.clock.monotonicMs();
   }
 
   /** Whether this process leads now. It is true only while no other process can have taken the lease. */
@@ -101,8 +101,8 @@ export class LeaderElection {
    * When the last attempt ended, with or without success. An attempt without a response times out by this process's
    * clock.
    */
-  get attemptedMs(): number {
-    return this.#attemptedMs;
+  get lastAttemptAtMs(): number {
+    return this.#lastAttemptAtMs;
   }
 
   /** The known leader, or an empty string if there is none. */
@@ -140,7 +140,7 @@ export class LeaderElection {
       } catch (error) {
         this.#reportFailure(error);
       }
-      this.#attemptedMs = this.#options.clock.monotonicMs();
+      this.#lastAttemptAtMs = this.#options.clock.monotonicMs();
       // Only a process that does not lead adds jitter, because a leader must not renew late.
       const jitterFactor = this.#state.kind === 'leading' ? 1 : 1 + this.#options.random() * 0.2;
       await pause(this.#options.timers, this.#retryPeriodMs * jitterFactor, signal);
@@ -247,11 +247,11 @@ export class LeaderElection {
   }
 
   /**
-   * The timeout leaves a leader time for two attempts before the renew deadline. `isReserved` uses a connection that is
+   * The timeout leaves a leader time for two attempts before the renew deadline. `usesLeaseConnection` uses a connection that is
    * kept free, so that a renewal never waits behind other requests.
    */
   get #callOptions(): CallOptions {
-    return { timeoutMs: Math.ceil(this.#renewDeadlineMs / 2), isReserved: true };
+    return { timeoutMs: Math.ceil(this.#renewDeadlineMs / 2), usesLeaseConnection: true };
   }
 
   #lead(renewedMs: number): void {

@@ -9,12 +9,13 @@ import type * as Socks from 'socks';
 const defaultPorts: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443, 'socks5:': 1080 };
 
 /**
- * Opens a TCP connection to a server through a proxy. What is written to it waits until the proxy has agreed.
+ * Opens a TCP connection to a server through a proxy. Data that is written to the connection waits until the proxy has
+ * set up the tunnel.
  * @param ca the cluster's CA certificate. As in kubectl, it is trusted for an HTTPS proxy too, beside the usual
  * authorities.
  */
 export function openTunnel(proxy: URL, server: URL, ca: string | undefined, timeoutMs: number): Duplex {
-  const address = addressOf(proxy);
+  const address = hostAndPortOf(proxy);
   const socket =
     proxy.protocol === 'https:'
       ? tls.connect({
@@ -28,7 +29,7 @@ export function openTunnel(proxy: URL, server: URL, ca: string | undefined, time
   const [callerSide, proxySide] = duplexPair();
   const fail = (cause: Error) =>
     callerSide.destroy(new Error(`the proxy ${proxy.host} failed: ${cause.message}`, { cause }));
-  (proxy.protocol === 'socks5:' ? socksHandshake : httpHandshake)(socket, addressOf(server), login)
+  (proxy.protocol === 'socks5:' ? socksHandshake : httpHandshake)(socket, hostAndPortOf(server), login)
     .then(() => proxySide.pipe(socket.setTimeout(0).setNoDelay().on('error', fail)).pipe(proxySide))
     .catch(fail);
   return callerSide.on('close', () => socket.destroy());
@@ -80,7 +81,7 @@ function loadSocks(): typeof Socks {
   return createRequire(import.meta.url)('socks') as typeof Socks;
 }
 
-export function addressOf({ hostname, port, protocol }: URL): { host: string; port: number } {
+export function hostAndPortOf({ hostname, port, protocol }: URL): { host: string; port: number } {
   return {
     host: hostname.replace(/^\[(.*)\]$/, '$1'),
     port: Number(port === '' ? defaultPorts[protocol] : port),

@@ -32,7 +32,7 @@ export interface ReflectorCounters {
   readonly lastDataMs: number | undefined;
 }
 
-export interface HealthRecordOptions {
+export interface HealthTrackerOptions {
   readonly kind: string;
   /** The API server may lack this kind. That is not logged. @default false */
   readonly isOptional?: boolean | undefined;
@@ -43,12 +43,12 @@ export interface HealthRecordOptions {
 }
 
 /** Keeps the health and the counters of one reflector, and logs when its watch fails and works again. */
-export class HealthRecord {
-  readonly #options: HealthRecordOptions;
+export class ReflectorHealthTracker {
+  readonly #options: HealthTrackerOptions;
   #current: ReflectorHealth = { kind: 'starting' };
   #counters: ReflectorCounters = { lists: 0, watches: 0, failures: 0, lastDataMs: undefined };
 
-  constructor(options: HealthRecordOptions) {
+  constructor(options: HealthTrackerOptions) {
     this.#options = options;
   }
 

@@ -13,7 +13,7 @@ import {
 } from '#base';
 import { Backoff } from './backoff.ts';
 import type { KubeClient, ListOptions, ListPage } from './client.ts';
-import { HealthRecord, type ReflectorCounters, type ReflectorHealth } from './reflector-health.ts';
+import { ReflectorHealthTracker, type ReflectorCounters, type ReflectorHealth } from './reflector-health.ts';
 import { isKubeError, KubeError, kubeTimeout } from './kube-error.ts';
 import {
   apiVersionOf,
@@ -27,7 +27,7 @@ import { LineSplitter } from './line-splitter.ts';
 import { isOlderVersion, type MalformedObject, type Store, type StoreEntry } from './store.ts';
 import { parseWatchEvent, type WatchEvent } from './watch-event.ts';
 import {
-  decideNext,
+  nextWatcherStep,
   initialWatcherState,
   maxStaleLists,
   type ListingState,
@@ -35,7 +35,7 @@ import {
   type WatcherState,
 } from './watcher.ts';
 
-export interface ReflectorOptions<T, I extends string> extends ListOptions {
+export interface ReflectorOptions<T, IndexName extends string> extends ListOptions {
   readonly client: KubeClient;
   readonly type: ResourceType;
   /** Turns an object into the form that the store keeps. If it throws, the object counts as malformed. */
@@ -45,7 +45,7 @@ export interface ReflectorOptions<T, I extends string> extends ListOptions {
    * Undefined stores nothing.
    */
   readonly substitute?: ((object: KubeObject) => T | undefined) | undefined;
-  readonly store: Store<T, I>;
+  readonly store: Store<T, IndexName>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** 0 ≤ random() < 1 */
@@ -54,7 +54,8 @@ export interface ReflectorOptions<T, I extends string> extends ListOptions {
   /** @default 500 */
   readonly pageSize?: number;
   /**
-   * Whether the caller has other reasons to expect objects. Then an empty first list must be confirmed by a second one.
+   * Whether the caller expects objects to exist, for example because it has saved some earlier. An empty first list
+   * must then be confirmed by a second one.
    */
   readonly expectsEntries?: () => boolean;
   /** Whether the API server may lack this kind. The reflector keeps retrying. @default false */
@@ -101,21 +102,21 @@ const maxLineBytes = 16 * 1024 * 1024;
  * delays. An object that cannot be parsed affects only its own entry.
  * Caveat: the store is always a little behind. While `health` is degraded, it is as old as `health` says.
  */
-export class Reflector<T, I extends string = never> {
-  readonly #options: ReflectorOptions<T, I>;
+export class Reflector<T, IndexName extends string = never> {
+  readonly #options: ReflectorOptions<T, IndexName>;
   readonly #backoff: Backoff;
   #type: ResourceType;
   #activeRun: { readonly stop: AbortController; readonly ended: Promise<void> } | undefined;
-  readonly #health: HealthRecord;
+  readonly #health: ReflectorHealthTracker;
   #hasBookmarks = false;
   /** The newest known version, to recognise an older list. */
   #newestVersion = '';
   /** The objects that a list lacked in large numbers, and whose removal waits until a second list agrees. */
   #heldRemoval: HeldRemoval | undefined;
 
-  constructor(options: ReflectorOptions<T, I>) {
+  constructor(options: ReflectorOptions<T, IndexName>) {
     this.#options = options;
-    this.#health = new HealthRecord({ ...options, kind: options.type.kind });
+    this.#health = new ReflectorHealthTracker({ ...options, kind: options.type.kind });
     this.#backoff = new Backoff({ ...backoffLimits, random: options.random });
     this.#type = options.type;
   }
@@ -172,7 +173,7 @@ export class Reflector<T, I extends string = never> {
       const outcome = await this.#attempt(state, signal);
       if (signal.aborted) return;
       this.#health.recordOutcome(outcome);
-      const { next, isDelayed } = decideNext(state, outcome);
+      const { next, isDelayed } = nextWatcherStep(state, outcome);
       state = next;
       if (!isDelayed) continue;
       const delayMs = this.#backoff.nextDelayMs(this.#options.clock.monotonicMs());
@@ -226,7 +227,7 @@ export class Reflector<T, I extends string = never> {
       }
       this.#health.noteData();
       ({ continueToken, resourceVersion } = page);
-      if (signal.aborted) return { kind: 'ended', resourceVersion, isAtOnce: true };
+      if (signal.aborted) return { kind: 'ended', resourceVersion, hasEndedAtOnce: true };
       if (isOlderVersion(resourceVersion, this.#newestVersion) && state.staleLists < maxStaleLists)
         return { kind: 'stale-list' };
       this.#parsePage(type, page, list);
@@ -264,7 +265,13 @@ export class Reflector<T, I extends string = never> {
     if (held !== undefined && store.state.kind === 'unsynced')
       return { kind: 'unconfirmed', afterMs: held.confirmableMs - clock.monotonicMs() };
     this.#health.noteList();
-    store.replace({ resourceVersion, entries, malformed, isComplete, ...(held && { held: held.keys }) });
+    store.replace({
+      resourceVersion,
+      entries,
+      malformed,
+      isComplete,
+      ...(held && { heldRemovals: held.keys }),
+    });
     return { kind: 'listed', resourceVersion };
   }
 
@@ -276,7 +283,7 @@ export class Reflector<T, I extends string = never> {
     const nowMs = clock.monotonicMs();
     // The result is undefined if this is no mass removal, or if this list confirms it.
     this.#heldRemoval = evaluateRemoval(
-      { removed, knownCount, listedCount, isExpected, requestedMs: listStartedMs, nowMs },
+      { removed, knownCount, listedCount, expectsEntries: isExpected, requestedMs: listStartedMs, nowMs },
       last && { ...last, keys: store.state.kind === 'synced' ? store.heldRemovals : last.keys },
     );
     const counts = { known: knownCount, missing: removed.size };
@@ -333,7 +340,7 @@ export class Reflector<T, I extends string = never> {
     );
     const confirmation = this.#whenConfirmable();
     let cancelSilence = (): void => {};
-    const progress = { resourceVersion: from, events: 0 };
+    const watchPosition = { resourceVersion: from, events: 0 };
     try {
       const watchSignal = AbortSignal.any([signal, dead.signal, silent.signal, confirmation.signal]);
       const stream = await client.watch(type, this.#options, {
@@ -356,7 +363,7 @@ export class Reflector<T, I extends string = never> {
             line.kind === 'line'
               ? parseWatchEvent(this.#operation, line.text)
               : { kind: 'unreadable', message: `a line of ${line.bytes} bytes` };
-          const end = this.#applyEvent(event, progress);
+          const end = this.#applyEvent(event, watchPosition);
           if (end !== undefined) return end;
         }
         restartSilenceTimer();
@@ -365,20 +372,20 @@ export class Reflector<T, I extends string = never> {
     } catch (error) {
       if (confirmation.signal.aborted) return { kind: 'unconfirmed', afterMs: 0 };
       if (silent.signal.aborted)
-        return { kind: 'ended', resourceVersion: progress.resourceVersion, isAtOnce: false };
+        return { kind: 'ended', resourceVersion: watchPosition.resourceVersion, hasEndedAtOnce: false };
       // An upgrade of the CRD may have replaced this version with another.
       if (type.olderVersions !== undefined && isKubeError(error, 'LVS_KUBE_NOT_FOUND'))
         // `lost` means that the watch cannot be resumed, so all objects are listed again.
         return { kind: 'lost' };
-      return { kind: 'failed', error, resourceVersion: progress.resourceVersion };
+      return { kind: 'failed', error, resourceVersion: watchPosition.resourceVersion };
     } finally {
       cancelDeadline();
       cancelSilence();
       confirmation.cancel();
     }
     // A watch that has ended at once counts as rejected, so the next attempt is delayed.
-    const isAtOnce = progress.events === 0 && clock.monotonicMs() - startMs < minUsefulWatchMs;
-    return { kind: 'ended', resourceVersion: progress.resourceVersion, isAtOnce };
+    const hasEndedAtOnce = watchPosition.events === 0 && clock.monotonicMs() - startMs < minUsefulWatchMs;
+    return { kind: 'ended', resourceVersion: watchPosition.resourceVersion, hasEndedAtOnce };
   }
 
   /**
@@ -397,29 +404,29 @@ export class Reflector<T, I extends string = never> {
   /** Applies one event. @returns the outcome if the watch ends with it */
   #applyEvent(
     event: WatchEvent,
-    progress: { resourceVersion: string; events: number },
+    watchPosition: { resourceVersion: string; events: number },
   ): WatcherOutcome | undefined {
-    progress.events++;
+    watchPosition.events++;
     switch (event.kind) {
       case 'put': {
         const found = this.#parse(this.#type, event.meta, event.object);
         if (found.entry !== undefined) this.#options.store.put(found.entry);
         if (found.kind === 'bad') this.#options.store.putMalformed(found.problem);
-        this.#advance(progress, event.meta.resourceVersion);
+        this.#advance(watchPosition, event.meta.resourceVersion);
         return undefined;
       }
       case 'deleted':
         this.#options.store.remove(objectKey(event.meta), event.meta.uid, event.meta.resourceVersion);
-        this.#advance(progress, event.meta.resourceVersion);
+        this.#advance(watchPosition, event.meta.resourceVersion);
         return undefined;
       case 'bookmark':
         this.#hasBookmarks = true;
-        this.#advance(progress, event.resourceVersion);
+        this.#advance(watchPosition, event.resourceVersion);
         return undefined;
       case 'error':
         // An error does not count as an event, because a server that sends only errors is rejecting the watch.
-        progress.events--;
-        return { kind: 'failed', error: event.error, resourceVersion: progress.resourceVersion };
+        watchPosition.events--;
+        return { kind: 'failed', error: event.error, resourceVersion: watchPosition.resourceVersion };
       case 'unreadable':
         this.#warn('a watch event cannot be read; all objects are listed again', { reason: event.message });
         return { kind: 'lost' };
@@ -428,9 +435,9 @@ export class Reflector<T, I extends string = never> {
     }
   }
 
-  #advance(progress: { resourceVersion: string }, version: string): void {
-    if (isOlderVersion(version, progress.resourceVersion)) return;
-    progress.resourceVersion = version;
+  #advance(watchPosition: { resourceVersion: string }, version: string): void {
+    if (isOlderVersion(version, watchPosition.resourceVersion)) return;
+    watchPosition.resourceVersion = version;
     this.#newestVersion = version;
   }
 

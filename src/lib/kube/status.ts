@@ -55,11 +55,12 @@ const maxAttempts = 5;
 /**
  * Writes a status by server-side apply, and only if it has changed.
  *
- * Guarantees: it sends no request if the stored status is the desired one, nor while an equal write has not reached the
- * store yet. Fields that are no longer named are removed, and so are entries that other managers have added, because
- * readers trust the whole status. A write never reaches another object with the same name, because it carries a
- * resource version at which the uid was seen. (A uid alone is not a precondition: for the status of a custom resource
- * the API server overwrites it.)
+ * It sends no request if the stored status is the desired one, or while an equal write has not reached the store yet.
+ * Fields that the status no longer has are removed. So are entries that other managers have added, because readers
+ * trust the whole status.
+ *
+ * A write never reaches another object with the same name, because it carries a resource version at which the uid was
+ * seen. A uid alone is not a precondition: for the status of a custom resource, the API server overwrites it.
  */
 export class StatusWriter {
   readonly #options: StatusWriterOptions;

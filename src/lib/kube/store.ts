@@ -25,7 +25,7 @@ export interface ListedObjects<T> {
   /** Whether every item had metadata. If not, an object's absence proves nothing, and nothing is removed. */
   readonly isComplete: boolean;
   /** Missing keys that stay until a second list agrees. */
-  readonly held?: ReadonlySet<ObjectKey>;
+  readonly heldRemovals?: ReadonlySet<ObjectKey>;
 }
 
 export type StoreChange<T> =
@@ -65,27 +65,27 @@ export function beforeAndAfterOf<T>(change: StoreChange<T>): readonly T[] {
 /** Unsynced: there was no complete list yet, so an empty store proves nothing. */
 export type StoreState =
   | { readonly kind: 'unsynced' }
-  | { readonly kind: 'synced'; readonly resourceVersion: string; readonly lists: number };
+  | { readonly kind: 'synced'; readonly resourceVersion: string; readonly listCount: number };
 
 /** Returns the index values of an object. It must be cheap, and depend on the object alone. */
 export type IndexFunction<T> = (object: T) => readonly string[];
 
-export interface StoreOptions<T, I extends string> {
-  readonly indexes?: Readonly<Record<I, IndexFunction<T>>>;
+export interface StoreOptions<T, IndexName extends string> {
+  readonly indexes?: Readonly<Record<IndexName, IndexFunction<T>>>;
   /** Called when a listener throws. The store continues. */
   readonly onListenerError: (error: unknown) => void;
 }
 
 /** A store without the methods that change it. */
-export interface ReadableStore<T, I extends string = never> {
+export interface ReadableStore<T, IndexName extends string = never> {
   readonly state: StoreState;
   readonly size: number;
   get(key: ObjectKey): T | undefined;
   entry(key: ObjectKey): StoreEntry<T> | undefined;
   keys(): IterableIterator<ObjectKey>;
   values(): IterableIterator<T>;
-  byIndex(index: I, value: string): readonly T[];
-  indexValues(index: I, object: T): readonly string[];
+  byIndex(index: IndexName, value: string): readonly T[];
+  indexValues(index: IndexName, object: T): readonly string[];
   readonly malformed: ReadonlyMap<ObjectKey, MalformedObject>;
   /** Objects that the last list lacked and that stay until a second list agrees. */
   readonly heldRemovals: ReadonlySet<ObjectKey>;
@@ -115,8 +115,8 @@ export interface ReadableStore<T, I extends string = never> {
  * when it is listed again. A list is applied as a whole before listeners are called. An object that was deleted and
  * created again between two lists (another uid) is removed and then added, never changed.
  */
-export class Store<T, I extends string = never> implements ReadableStore<T, I> {
-  readonly #options: StoreOptions<T, I>;
+export class Store<T, IndexName extends string = never> implements ReadableStore<T, IndexName> {
+  readonly #options: StoreOptions<T, IndexName>;
   readonly #entries = new Map<ObjectKey, StoreEntry<T>>();
   readonly #malformed = new Map<ObjectKey, MalformedObject>();
   readonly #indexes = new Map<string, { find: IndexFunction<T>; keys: KeyIndex }>();
@@ -130,7 +130,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
   #observedVersion: string | undefined;
   #changedVersion = '0';
 
-  constructor(options: StoreOptions<T, I>) {
+  constructor(options: StoreOptions<T, IndexName>) {
     this.#options = options;
     for (const [name, find] of Object.entries<IndexFunction<T>>(options.indexes ?? {}))
       this.#indexes.set(name, { find, keys: new KeyIndex() });
@@ -176,7 +176,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     for (const { object } of this.#entries.values()) yield object;
   }
 
-  byIndex(index: I, value: string): readonly T[] {
+  byIndex(index: IndexName, value: string): readonly T[] {
     const objects: T[] = [];
     for (const key of this.#indexes.get(index)?.keys.get(value) ?? []) {
       const entry = this.#entries.get(key);
@@ -185,7 +185,7 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     return objects;
   }
 
-  indexValues(index: I, object: T): readonly string[] {
+  indexValues(index: IndexName, object: T): readonly string[] {
     return this.#indexes.get(index)?.find(object) ?? [];
   }
 
@@ -220,12 +220,12 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     for (const entry of list.entries.values()) changes.push(...this.#set(entry));
     for (const problem of list.malformed.values()) changes.push(...this.#setMalformed(problem));
     const isGone = (key: ObjectKey): boolean =>
-      !list.entries.has(key) && !list.malformed.has(key) && list.held?.has(key) !== true;
+      !list.entries.has(key) && !list.malformed.has(key) && list.heldRemovals?.has(key) !== true;
     if (list.isComplete) {
       for (const key of [...this.#malformed.keys()].filter(isGone))
         changes.push(...this.#unsetMalformed(key));
       for (const key of [...this.#entries.keys()].filter(isGone)) changes.push(...this.#unset(key, true));
-      this.#heldRemovals = new Set(list.held);
+      this.#heldRemovals = new Set(list.heldRemovals);
     }
     this.#isLastListIncomplete = !list.isComplete;
     if (this.#hasEveryChange) this.#observedVersion = list.resourceVersion;
@@ -233,8 +233,8 @@ export class Store<T, I extends string = never> implements ReadableStore<T, I> {
     // Otherwise the version is kept, because the last change may have been a deletion, which no list shows.
     if (isOlderVersion(list.resourceVersion, this.#changedVersion)) this.#changedVersion = '0';
     for (const { resourceVersion } of list.entries.values()) this.#noteChange(resourceVersion);
-    const lists = this.#state.kind === 'synced' ? this.#state.lists : 0;
-    this.#state = { kind: 'synced', resourceVersion: list.resourceVersion, lists: lists + 1 };
+    const lists = this.#state.kind === 'synced' ? this.#state.listCount : 0;
+    this.#state = { kind: 'synced', resourceVersion: list.resourceVersion, listCount: lists + 1 };
     for (const change of changes) this.#notify(change);
     this.#notify({ kind: 'listed', resourceVersion: list.resourceVersion });
   }

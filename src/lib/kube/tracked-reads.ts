@@ -14,32 +14,32 @@ import { KeyIndex } from './key-index.ts';
 import { beforeAndAfterOf, type ReadableStore, type StoreChange } from './store.ts';
 
 /** A view of a store whose reads are recorded, also when they find nothing. */
-export interface TrackedView<T, I extends string = never> {
+export interface TrackedView<T, IndexName extends string = never> {
   get(key: ObjectKey): T | undefined;
   values(): Iterable<T>;
-  byIndex(index: I, value: string): readonly T[];
+  byIndex(index: IndexName, value: string): readonly T[];
 }
 
-export interface TrackedStore<T, I extends string = never>
-  extends TrackedView<T, I>, Pick<ReadableStore<T, I>, 'entry' | 'observedVersion'> {
+export interface TrackedStore<T, IndexName extends string = never>
+  extends TrackedView<T, IndexName>, Pick<ReadableStore<T, IndexName>, 'entry' | 'observedVersion'> {
   readonly malformed: Pick<ReadonlySet<ObjectKey>, 'has'>;
   /**
    * Shows only a part of each object, so that changes of the rest enqueue nothing.
    * @param partOf the same function in every call. It must depend on the object alone.
    */
-  part<Part>(partOf: (object: T) => Part): TrackedView<Part, I>;
+  part<Part>(partOf: (object: T) => Part): TrackedView<Part, IndexName>;
 }
 
 export class TrackedReads {
   readonly #enqueue: (key: string) => void;
   readonly #current = new AsyncLocalStorage<string>();
-  /** What the last reconcile of each key has read. */
+  /** What the last reconcile of each key has read: it is registered under `values[i]` in `indexes[i]`. */
   readonly #reads = new Map<string, { readonly indexes: KeyIndex[]; readonly values: string[] }>();
   /**
-   * For each result of `share`, by the key under which its reads are recorded: what to do instead of enqueuing when one
-   * of them changes.
+   * The callbacks of the results of `shareResult`, by the key under which their reads are recorded. When something that
+   * a result has read changes, its callback runs, and that key is not enqueued.
    */
-  readonly #shared = new Map<string, () => void>();
+  readonly #onSharedReadChange = new Map<string, () => void>();
   readonly #polls: (() => unknown)[] = [];
   readonly #unsubscribe: (() => void)[] = [];
 
@@ -60,9 +60,11 @@ export class TrackedReads {
     this.#reads.delete(key);
   }
 
-  track<T extends object, I extends string>(store: ReadableStore<T, I>): TrackedStore<T, I> {
-    const { view, readKey, readList } = this.#watch<T, I, T>(store, (object) => object, false);
-    const parts = new Map<unknown, TrackedView<unknown, I>>();
+  track<T extends object, IndexName extends string>(
+    store: ReadableStore<T, IndexName>,
+  ): TrackedStore<T, IndexName> {
+    const { view, readKey, readList } = this.#watch<T, IndexName, T>(store, (object) => object, false);
+    const parts = new Map<unknown, TrackedView<unknown, IndexName>>();
     return {
       ...view,
       entry: (key) => store.entry(readKey(key)),
@@ -75,7 +77,7 @@ export class TrackedReads {
       },
       part: <Part>(partOf: (object: T) => Part) => {
         if (!parts.has(partOf)) parts.set(partOf, this.#watch(store, memoizeByObject(partOf), true).view);
-        return parts.get(partOf) as TrackedView<Part, I>;
+        return parts.get(partOf) as TrackedView<Part, IndexName>;
       },
     };
   }
@@ -103,10 +105,10 @@ export class TrackedReads {
    * has read has changed. Such a change enqueues only `key`, whose reconcile must call the getter and enqueue the keys
    * that the new result affects.
    */
-  share<Result>(key: string, compute: () => Result): () => Result {
+  shareResult<Result>(key: string, compute: () => Result): () => Result {
     const reader = `shared ${key}`;
     let cached: { readonly result: Result } | undefined;
-    this.#shared.set(reader, () => {
+    this.#onSharedReadChange.set(reader, () => {
       cached = undefined;
       this.#enqueue(key);
     });
@@ -121,15 +123,15 @@ export class TrackedReads {
     for (const unsubscribe of this.#unsubscribe) unsubscribe();
   }
 
-  #watch<T, I extends string, Part>(
-    store: ReadableStore<T, I>,
+  #watch<T, IndexName extends string, Part>(
+    store: ReadableStore<T, IndexName>,
     partOf: (object: T) => Part,
     isPart: boolean,
   ) {
     // The keys of the reconciles that have read each object (`keyReaders`), and of those that have read all `values` or
     // wait for the next `list` (`storeReaders`).
     const [keyReaders, storeReaders] = [new KeyIndex(), new KeyIndex()];
-    const indexReaders = new Map<I, KeyIndex>();
+    const indexReaders = new Map<IndexName, KeyIndex>();
     const readKey = (key: ObjectKey): ObjectKey => this.#record(keyReaders, key);
     const onChange = (change: StoreChange<T>): void => {
       if (change.kind === 'listed') return this.#wake(storeReaders, 'list');
@@ -146,7 +148,7 @@ export class TrackedReads {
       }
     };
     this.#unsubscribe.push(store.subscribe(onChange));
-    const view: TrackedView<Part, I> = {
+    const view: TrackedView<Part, IndexName> = {
       get: (key) => {
         const object = store.get(readKey(key));
         return object === undefined ? undefined : partOf(object);
@@ -176,7 +178,7 @@ export class TrackedReads {
   }
 
   #wake(readers: KeyIndex, value: string): void {
-    for (const key of readers.get(value)) (this.#shared.get(key) ?? this.#enqueue)(key);
+    for (const key of readers.get(value)) (this.#onSharedReadChange.get(key) ?? this.#enqueue)(key);
   }
 }
 

@@ -26,7 +26,7 @@ export interface KubeRequest {
    * Whether it uses the connection that is reserved for renewing the Lease of leader election, and so waits for no
    * other request.
    */
-  readonly isReserved?: boolean;
+  readonly usesLeaseConnection?: boolean;
 }
 
 export interface KubeStreamRequest {
@@ -111,7 +111,11 @@ class Transport implements KubeTransport {
     const operation = `${request.method} ${request.path}`;
     const timeoutMs = request.timeoutMs ?? this.#options.timeoutMs ?? 30_000;
     return this.#withDeadline(operation, timeoutMs, request.signal, async (signal) => {
-      const response = await this.#send(request, signal, request.isReserved === true ? 'reserved' : 'calls');
+      const response = await this.#send(
+        request,
+        signal,
+        request.usesLeaseConnection === true ? 'reserved' : 'calls',
+      );
       return decode(operation, await readText(response));
     });
   }
@@ -208,16 +212,17 @@ class Transport implements KubeTransport {
     }
     const { statusCode: status = 0 } = response;
     report(status, response.headers.date);
-    if (status < 200 || status > 299) throw await readRejection(operation, status, response);
+    if (status < 200 || status > 299) throw await readErrorResponse(operation, status, response);
     return response;
   }
 
-  async #readCredentials(isRejected: boolean): Promise<Credentials> {
+  async #readCredentials(areCredentialsRejected: boolean): Promise<Credentials> {
     const nowMs = this.#options.clock.monotonicMs();
     const last = this.#credentials;
-    if (!isRejected && last !== undefined && nowMs - last.readAtMs < credentialsMaxAgeMs) return last.value;
+    if (!areCredentialsRejected && last !== undefined && nowMs - last.readAtMs < credentialsMaxAgeMs)
+      return last.value;
     try {
-      const value = await this.#options.credentials.read(isRejected);
+      const value = await this.#options.credentials.read(areCredentialsRejected);
       this.#credentials = { value, readAtMs: nowMs };
       return value;
     } catch (error) {
@@ -289,7 +294,7 @@ async function readText(body: AsyncIterable<Buffer>): Promise<string> {
   return Buffer.concat(chunks).toString();
 }
 
-async function readRejection(
+async function readErrorResponse(
   operation: string,
   status: number,
   response: IncomingMessage,

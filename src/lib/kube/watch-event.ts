@@ -14,6 +14,7 @@ export type WatchEvent =
   /** An unknown object has changed in an unknown way. */
   | { readonly kind: 'unreadable'; readonly message: string };
 
+/** @param operation names the watch in the error of an ERROR event */
 export function parseWatchEvent(operation: string, line: string): WatchEvent {
   let event: unknown;
   try {

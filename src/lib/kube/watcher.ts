@@ -30,9 +30,9 @@ export type WatcherOutcome =
   | { readonly kind: 'stale-list' }
   /**
    * The watch has ended without an error. `resourceVersion` is that of the last event, from which the next watch
-   * continues. `isAtOnce`: it ended right after its start, without an event.
+   * continues. `hasEndedAtOnce`: it ended right after its start, without an event.
    */
-  | { readonly kind: 'ended'; readonly resourceVersion: string; readonly isAtOnce: boolean }
+  | { readonly kind: 'ended'; readonly resourceVersion: string; readonly hasEndedAtOnce: boolean }
   /** A list lacked most objects, so their removal is held back. A second list must confirm it, not before `afterMs`. */
   | { readonly kind: 'unconfirmed'; readonly afterMs: number }
   /** An event could not be read, so the store may lack a change. */
@@ -53,12 +53,12 @@ export const initialWatcherState: ListingState = {
 };
 
 /**
- * After this many old lists in a row, with backoff between them, etcd was restored from a backup, and the old state
- * is the valid one.
+ * After this many stale lists in a row, with backoff between them, the watcher assumes that etcd was restored from a
+ * backup, and accepts the older state.
  */
 export const maxStaleLists = 6;
 
-export function decideNext(state: WatcherState, outcome: WatcherOutcome): WatcherStep {
+export function nextWatcherStep(state: WatcherState, outcome: WatcherOutcome): WatcherStep {
   switch (outcome.kind) {
     case 'listed':
       return { next: { kind: 'watching', resourceVersion: outcome.resourceVersion }, isDelayed: false };
@@ -71,7 +71,7 @@ export function decideNext(state: WatcherState, outcome: WatcherOutcome): Watche
     case 'ended':
       return {
         next: { kind: 'watching', resourceVersion: outcome.resourceVersion },
-        isDelayed: outcome.isAtOnce,
+        isDelayed: outcome.hasEndedAtOnce,
       };
     case 'unconfirmed':
     case 'lost':

@@ -31,11 +31,17 @@ export interface WorkQueueOptions {
    * @default 5
    */
   readonly workers?: number;
-  /** Keys of one group, such as a namespace, share their working time. @default each key is alone */
+  /**
+   * Returns the group of a key, such as its namespace. Busy groups get equal working time.
+   * @default each key is its own group
+   */
   readonly groupOf?: (key: string) => string;
   /** The rate limit for starting work on keys. Keys that have to wait keep their order. @default no limit */
   readonly pace?: RateLimitOptions;
-  /** Number of retries before a key is given up. @default 12, with the delays below about half an hour */
+  /**
+   * Number of retries before a key is given up.
+   * @default 12, which takes about half an hour with the default delays
+   */
   readonly retries?: number;
   /** @default 250 */
   readonly firstDelayMs?: number;
@@ -105,12 +111,12 @@ export class WorkQueue {
   readonly #runningOfGroup = new Map<string, number>();
   readonly #failures = new Map<string, number>();
   /**
-   * The waiting or running keys that no change has added. `resync`: a resync has. `later`: their own work has asked to
-   * run again after more than `muchLaterMs`.
+   * Why a key is waiting or running although its object has not changed. `resync`: a resync has added it. `later`: its
+   * own work has asked to run again after more than `muchLaterMs`.
    */
-  readonly #unchanged = new Map<string, 'resync' | 'later'>();
+  readonly #reasonsWithoutChange = new Map<string, 'resync' | 'later'>();
   readonly #stop = new AbortController();
-  readonly #pace: RateLimit | undefined;
+  readonly #rateLimit: RateLimit | undefined;
   /** When the rate limit may allow the next key; undefined if no key waits for it. */
   #resumeMs: number | undefined;
   #sequence = 0;
@@ -122,14 +128,14 @@ export class WorkQueue {
 
   constructor(options: WorkQueueOptions) {
     this.#options = options;
-    this.#pace = options.pace && new RateLimit(options.pace);
+    this.#rateLimit = options.pace && new RateLimit(options.pace);
     // With a rate limit, each key delays the others by at least one refill interval.
     this.#turns = new FairTurns(options.pace?.refillMs);
   }
 
   /** Number of waiting keys. Those that have asked to run much later are no backlog. */
   get size(): number {
-    return [...this.#items.keys()].filter((key) => this.#unchanged.get(key) !== 'later').length;
+    return [...this.#items.keys()].filter((key) => this.#reasonsWithoutChange.get(key) !== 'later').length;
   }
 
   /** How many times a key was added, or was made due earlier or more urgent. */
@@ -161,7 +167,7 @@ export class WorkQueue {
 
   add(key: string, options: AddOptions = {}): void {
     if (this.#stop.signal.aborted) return;
-    this.#unchanged.delete(key);
+    this.#reasonsWithoutChange.delete(key);
     const { priority = 0, delayMs = 0 } = options;
     const dueMs = this.#options.clock.monotonicMs() + delayMs;
     const last = this.#items.get(key);
@@ -184,16 +190,16 @@ export class WorkQueue {
    * @returns false if it is running, due soon or failing, and was left alone
    */
   resync(key: string): boolean {
-    if (this.#running.has(key) || (this.#items.has(key) && this.#unchanged.get(key) !== 'later'))
+    if (this.#running.has(key) || (this.#items.has(key) && this.#reasonsWithoutChange.get(key) !== 'later'))
       return false;
     this.add(key, { priority: -1 });
-    this.#unchanged.set(key, 'resync');
+    this.#reasonsWithoutChange.set(key, 'resync');
     return true;
   }
 
   /** Whether a resync is the only reason for the work on a key. */
   isResync(key: string): boolean {
-    return this.#unchanged.get(key) === 'resync';
+    return this.#reasonsWithoutChange.get(key) === 'resync';
   }
 
   /** Removes a key. Running work continues. */
@@ -227,7 +233,7 @@ export class WorkQueue {
         this.#held.set(group, held);
         continue;
       }
-      if (pace !== undefined && this.#pace?.take('', nowMs) === false) {
+      if (pace !== undefined && this.#rateLimit?.take('', nowMs) === false) {
         this.#ready.push(next);
         this.#resumeMs = nowMs + pace.refillMs;
         break;
@@ -272,8 +278,8 @@ export class WorkQueue {
   }
 
   async #run({ key, priority, dueMs }: Item, group: string): Promise<void> {
-    // Work never starts inside a call of `add`: a listener that adds a key must not be interrupted by its work. Keys
-    // that are added before the start are included in it.
+    // Work never starts inside a call of `add`, because it would interrupt the listener that adds the key. If the same
+    // key is added again before the work starts, this run covers that too.
     await Promise.resolve();
     const isWanted = this.#items.delete(key);
     const beganMs = this.#options.clock.monotonicMs();
@@ -286,7 +292,7 @@ export class WorkQueue {
     }
     const workedMs = this.#options.clock.monotonicMs() - beganMs;
     this.#running.delete(key);
-    this.#unchanged.delete(key);
+    this.#reasonsWithoutChange.delete(key);
     this.#release(group, workedMs);
     this.#options.onWork?.({
       waitedMs: Math.max(0, beganMs - dueMs),
@@ -300,7 +306,7 @@ export class WorkQueue {
       this.#failures.delete(key);
       if (result?.kind === 'again') this.add(key, { delayMs: result.afterMs });
       if (result?.kind === 'again' && result.afterMs > muchLaterMs && addedMeanwhile === undefined)
-        this.#unchanged.set(key, 'later');
+        this.#reasonsWithoutChange.set(key, 'later');
     }
     // An item that was added during the work is in no heap yet, unless `add` has just replaced it.
     if (addedMeanwhile !== undefined && this.#items.get(key) === addedMeanwhile)

@@ -7,7 +7,7 @@ export type LabelText<Name extends string> = string & {
 export function labels<Values extends Readonly<Record<string, string>>>(
   values: Values,
 ): LabelText<keyof Values & string> {
-  const pairs = Object.entries(values).map(([name, value]) => `${name}="${escape(value)}"`);
+  const pairs = Object.entries(values).map(([name, value]) => `${name}="${escapeLabelValue(value)}"`);
   return (pairs.length === 0 ? '' : `{${pairs.join(',')}}`) as LabelText<keyof Values & string>;
 }
 
@@ -21,7 +21,7 @@ export function withLabels<Name extends string, More extends Readonly<Record<str
   return joined as LabelText<Name | (keyof More & string)>;
 }
 
-export function escape(value: string): string {
+export function escapeLabelValue(value: string): string {
   return /[\\"\n]/.test(value)
     ? value.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n')
     : value;

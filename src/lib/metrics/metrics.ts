@@ -39,7 +39,7 @@ export class Metrics<D extends MetricDefinitions> {
   readonly #histograms = new Map<string, Histogram>();
   readonly #readers = new Map<string, () => Samples<MetricDefinition>>();
   readonly #streams = new Map<string, () => AnySeries>();
-  readonly #preparations: (() => Promise<void> | void)[] = [];
+  readonly #beforeScrapeHooks: (() => Promise<void> | void)[] = [];
 
   constructor(definitions: D) {
     this.#definitions = withDeprecatedNames(definitions);
@@ -56,7 +56,7 @@ export class Metrics<D extends MetricDefinitions> {
    * @param by the amount to add, 1 by default
    */
   count<Name extends RegisteredNames<D, 'counter'>>(name: Name, labels: LabelsOf<D[Name]>, by = 1): void {
-    for (const metricName of this.#namesOf(name)) {
+    for (const metricName of this.#namesWithDeprecated(name)) {
       const counter = this.#counters.get(metricName);
       assert(counter !== undefined, `${metricName} is a counter`);
       counter.inc(labels, by);
@@ -68,7 +68,7 @@ export class Metrics<D extends MetricDefinitions> {
     labels: LabelsOf<D[Name]>,
     value: number,
   ): void {
-    for (const metricName of this.#namesOf(name)) {
+    for (const metricName of this.#namesWithDeprecated(name)) {
       const histogram = this.#histograms.get(metricName);
       assert(histogram !== undefined, `${metricName} is a histogram`);
       histogram.observe(labels, value);
@@ -80,7 +80,7 @@ export class Metrics<D extends MetricDefinitions> {
     name: Name,
     read: () => Samples<D[Name]>,
   ): void {
-    for (const metricName of this.#namesOf(name)) this.#readers.set(metricName, read);
+    for (const metricName of this.#namesWithDeprecated(name)) this.#readers.set(metricName, read);
   }
 
   /** Like `provide`, for a family without labels. `read` returns undefined if the value is unknown. */
@@ -88,7 +88,7 @@ export class Metrics<D extends MetricDefinitions> {
     name: Name,
     read: () => number | undefined,
   ): void {
-    for (const metricName of this.#namesOf(name))
+    for (const metricName of this.#namesWithDeprecated(name))
       this.#readers.set(metricName, () => {
         const value = read();
         return value === undefined ? [] : [[{}, value]];
@@ -100,11 +100,11 @@ export class Metrics<D extends MetricDefinitions> {
     name: Name,
     read: () => Series<keyof LabelsOf<D[Name]> & string>,
   ): void {
-    for (const metricName of this.#namesOf(name)) this.#streams.set(metricName, read);
+    for (const metricName of this.#namesWithDeprecated(name)) this.#streams.set(metricName, read);
   }
 
   /** Adds the default metrics of prom-client: `process_*` and `nodejs_*`. */
-  provideProcess(): void {
+  provideProcessMetrics(): void {
     collectDefaultMetrics({
       register: this.#registry,
       eventLoopMonitoringPrecision: eventLoopSamplingMs,
@@ -113,17 +113,17 @@ export class Metrics<D extends MetricDefinitions> {
 
   /** Registers a function that runs before each scrape. If it throws, the scrape fails. */
   beforeScrape(preparation: () => Promise<void> | void): void {
-    this.#preparations.push(preparation);
+    this.#beforeScrapeHooks.push(preparation);
   }
 
   /** The response to one scrape, in parts. */
   async *text(): AsyncGenerator<string> {
-    for (const preparation of this.#preparations) await preparation();
+    for (const preparation of this.#beforeScrapeHooks) await preparation();
     yield await this.#registry.metrics();
     yield* writeStreams(this.#definitions, this.#streams);
   }
 
-  #namesOf(name: string): readonly string[] {
+  #namesWithDeprecated(name: string): readonly string[] {
     const deprecatedName = this.#definitions[name]?.deprecatedName;
     return deprecatedName === undefined ? [name] : [name, deprecatedName];
   }

@@ -37,7 +37,7 @@ function readDrops(): number {
  * Whether conntrack has dropped packets because its table is full. A full table alone is harmless while the kernel
  * finds entries to evict that are not assured (early_drop), as in a SYN flood.
  */
-export function isDropping(
+export function hasConntrackDropped(
   before: ConntrackReading | undefined,
   after: ConntrackReading | undefined,
 ): boolean {

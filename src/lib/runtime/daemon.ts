@@ -18,8 +18,8 @@ interface DaemonOptions {
 }
 
 /**
- * A daemon that outlives this process, so that clients are served while we restart. The next process finds it by its pid
- * file, which must be among its arguments.
+ * A daemon that outlives this process, so that clients are served while we restart. The next process finds it by its
+ * pid file. The path of that file must be among the daemon's arguments, because that is how its process is recognised.
  */
 export class Daemon {
   readonly pidFile: string;
@@ -43,11 +43,11 @@ export class Daemon {
   /** Returns the pid in a pid file, which may be that of a child, if the process still belongs to this daemon. */
   pidIn(file: string): number | undefined {
     const pid = Number(readText(file)?.split('\n')[0]);
-    return this.isOwn(pid, file) ? pid : undefined;
+    return this.isDaemonProcess(pid, file) ? pid : undefined;
   }
 
   /** Whether the pid belongs to this daemon. It may have been reused by another program. */
-  isOwn(pid: number, file = this.pidFile): boolean {
+  isDaemonProcess(pid: number, file = this.pidFile): boolean {
     const command = pid > 0 ? readText(`/proc/${pid}/cmdline`) : undefined;
     if (command !== '') return command?.includes(file) === true;
     // A process that executes itself again has no command line for a moment. A zombie has none either.
@@ -72,7 +72,7 @@ export class Daemon {
   }
 
   /** Whether a process is known not to catch a signal. */
-  lacksHandler(pid: number, signal: NodeJS.Signals): boolean {
+  lacksSignalHandler(pid: number, signal: NodeJS.Signals): boolean {
     const caught = /^SigCgt:\s*(\w+)$/m.exec(readText(`/proc/${pid}/status`) ?? '')?.[1];
     const bit = 1n << BigInt(constants.signals[signal] - 1);
     return caught !== undefined && (BigInt(`0x${caught}`) & bit) === 0n;

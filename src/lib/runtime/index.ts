@@ -6,7 +6,7 @@
  * always sees a whole file, and a damaged or newer file is reported and kept. Each file format is defined next to its
  * data, not here. This folder loads no package, because a director needs it after a reboot while clients wait.
  */
-export { isDropping, readConntrack, type ConntrackReading } from './conntrack-pressure.ts';
+export { hasConntrackDropped, readConntrack, type ConntrackReading } from './conntrack-pressure.ts';
 export { Daemon, findDaemonProgram } from './daemon.ts';
 export {
   ensureDirectory,
@@ -25,14 +25,14 @@ export {
   type Script,
   type ScriptResult,
 } from './script.ts';
-export { recordWriteResult, retrySaving, saveFile } from './saved-files.ts';
+export { recordWriteResult, retryFailedSaves, saveFile } from './saved-files.ts';
 export { checkSchema, stored, type Schema } from './schema.ts';
 export {
-  copyAside,
+  saveInspectionCopy,
   loadStoredFile,
   readStoredFile,
   reportUnusable,
-  unusableWarning,
+  unusableDataWarning,
   warnUnusable,
   type LoadOptions,
   type StoredFile,

@@ -12,7 +12,7 @@ export class ReconcileTimer {
   readonly #options: ReconcileTimerOptions;
   #timer: NodeJS.Timeout | undefined;
   #running: Promise<void> | undefined;
-  #isWanted = false;
+  #isWakePending = false;
   #isStopped = false;
 
   constructor(options: ReconcileTimerOptions) {
@@ -29,17 +29,17 @@ export class ReconcileTimer {
     } finally {
       this.#running = undefined;
     }
-    if (this.#isWanted) this.wake();
+    if (this.#isWakePending) this.wake();
     else this.#schedule();
   }
 
   /** Requests a reconcile as soon as possible. All calls during a reconcile are coalesced into one more. */
   wake(): void {
     if (this.#isStopped) return;
-    this.#isWanted = true;
+    this.#isWakePending = true;
     if (this.#running !== undefined) return;
     clearTimeout(this.#timer);
-    this.#running = this.#runWanted().finally(() => {
+    this.#running = this.#runPending().finally(() => {
       this.#running = undefined;
       this.#schedule();
     });
@@ -52,10 +52,10 @@ export class ReconcileTimer {
     await this.#running;
   }
 
-  async #runWanted(): Promise<void> {
+  async #runPending(): Promise<void> {
     let hasSucceeded = true;
-    while (this.#isWanted && hasSucceeded && !this.#isStopped) {
-      this.#isWanted = false;
+    while (this.#isWakePending && hasSucceeded && !this.#isStopped) {
+      this.#isWakePending = false;
       hasSucceeded = await this.#options.run();
     }
   }

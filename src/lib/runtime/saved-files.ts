@@ -10,7 +10,7 @@ import { ensureDirectory, errnoOf, writeFileAtomically, type WriteOptions } from
 const unsaved = new Map<string, { readonly code: string; readonly retry: (() => void) | undefined }>();
 
 /**
- * Replaces a file. If that fails, `retrySaving` repeats it.
+ * Replaces a file. If that fails, `retryFailedSaves` repeats it.
  * @param content undefined to remove the file
  * @returns whether it has succeeded
  */
@@ -29,7 +29,7 @@ export function saveFile(path: string, content: string | undefined, options?: Wr
 }
 
 /**
- * Records the result of a write whose caller retries by itself, so that `retrySaving` reports it.
+ * Records the result of a write whose caller retries by itself, so that `retryFailedSaves` reports it.
  * @param error undefined after a success
  */
 export function recordWriteResult(path: string, error?: unknown): void {
@@ -38,7 +38,7 @@ export function recordWriteResult(path: string, error?: unknown): void {
 }
 
 /** Repeats the failed writes in a folder. @returns a sentence for the status if some still fail */
-export function retrySaving(folder: string): readonly string[] {
+export function retryFailedSaves(folder: string): readonly string[] {
   const list = () => [...unsaved].filter(([path]) => !relative(folder, path).startsWith('..'));
   for (const [, { retry }] of list()) retry?.();
   const files = list().map(([path, { code }]) => `${relative(folder, path)} (${code})`);

@@ -14,7 +14,9 @@ export interface Script {
 export type ScriptResult =
   | { readonly kind: 'exited'; readonly status: number }
   | { readonly kind: 'killed'; readonly signal: string }
-  /** It did not start. `why` is the rest of a sentence about it. */
+  /**
+   * It did not start. `why` continues a sentence that begins with the script, such as "runs x, which is not installed".
+   */
   | { readonly kind: 'refused'; readonly why: string };
 
 interface Launch {
@@ -91,13 +93,16 @@ function describeStartError(error: unknown, { user }: Script): string {
   return `cannot be started as ${user} (${errnoOf(error) ?? 'unknown error'})`;
 }
 
-/** Returns why a script would not start, as the rest of a sentence about it, or undefined if it would. */
+/** Returns why a script would not start, such as "runs x, which is not installed", or undefined if it would. */
 export function findScriptProblem(script: Script): string | undefined {
   const launch = prepareLaunch(script);
   return typeof launch === 'string' ? launch : undefined;
 }
 
-/** Runs before every start, because files and users change. */
+/**
+ * Resolves the user, group and program, or returns why the script cannot start. It runs before every start, because
+ * files and users change.
+ */
 function prepareLaunch({ command: [name = '', ...args], user, group }: Script): Launch | string {
   const [, , listedUid = user, primaryGid = listedUid, , home = '/'] = findAccount('/etc/passwd', user);
   const listedGid = group === undefined ? primaryGid : (findAccount('/etc/group', group)[2] ?? group);

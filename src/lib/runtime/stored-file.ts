@@ -10,7 +10,7 @@ export interface ReadOptions {
    */
   readonly renamesUnreadable: boolean;
   /** The prefix for the name of the moved file. @default its path */
-  readonly asidePath?: string;
+  readonly unreadablePathPrefix?: string;
 }
 
 export interface LoadOptions extends ReadOptions {
@@ -60,10 +60,10 @@ export function loadStoredFile<Value>(
   return value;
 }
 
-export const unusableWarning = 'stored data cannot be used';
+export const unusableDataWarning = 'stored data cannot be used';
 
 export function warnUnusable(logger: Pick<Logger, 'warn'>, problem: string): void {
-  logger.warn(unusableWarning, { problem });
+  logger.warn(unusableDataWarning, { problem });
 }
 
 /** Moves a file aside if the options say so, and returns the text for `StoredFile.problem`. */
@@ -71,11 +71,11 @@ export function reportUnusable(
   path: string,
   reason: string,
   { fallback }: Pick<StoredFormat<unknown>, 'fallback'>,
-  { renamesUnreadable, asidePath = path }: ReadOptions,
+  { renamesUnreadable, unreadablePathPrefix = path }: ReadOptions,
 ): string {
   const problem = `${path} ${reason}. ${fallback}`;
   if (!renamesUnreadable) return problem;
-  const movedPath = findAsideName(asidePath, readText(path));
+  const movedPath = findUnreadablePath(unreadablePathPrefix, readText(path));
   try {
     renameSync(path, movedPath);
     return `${problem} The file was moved to ${movedPath}.`;
@@ -85,8 +85,8 @@ export function reportUnusable(
 }
 
 /** Keeps a copy of a file that is only partly usable. @returns a sentence that tells where the copy is */
-export function copyAside(path: string): string {
-  const copyPath = findAsideName(path, readText(path));
+export function saveInspectionCopy(path: string): string {
+  const copyPath = findUnreadablePath(path, readText(path));
   try {
     copyFileSync(path, copyPath);
     return `The file was copied to ${copyPath}.`;
@@ -95,8 +95,11 @@ export function copyAside(path: string): string {
   }
 }
 
-/** Reuses a name only for identical content, so that nothing is lost and a crash loop does not fill the disk. */
-function findAsideName(path: string, text: string | undefined): string {
+/**
+ * Returns the path `NAME.unreadable`, with a number if that is taken. An existing file is reused only if it has the
+ * same content, so that nothing is lost and a crash loop does not fill the disk.
+ */
+function findUnreadablePath(path: string, text: string | undefined): string {
   for (let count = 1; ; count++) {
     const name = `${path}.unreadable${count === 1 ? '' : `.${count}`}`;
     if (!existsSync(name) || (text !== undefined && readText(name) === text)) return name;

@@ -19,13 +19,13 @@ export interface StoredFormat<Value> {
   readonly fallback: string;
 }
 
-export type Decoded<Value> =
+export type DecodeResult<Value> =
   | { readonly ok: true; readonly value: Value }
-  /** `reason` is a predicate to append to the document's name, such as `is damaged: …`. */
+  /** `reason` continues a sentence that begins with the document's name, such as `is damaged: …`. */
   | { readonly ok: false; readonly isNewer: boolean; readonly reason: string };
 
 /** Parses, migrates and checks a document. Never throws. */
-export function decodeDocument<Value>(format: StoredFormat<Value>, text: string): Decoded<Value> {
+export function decodeDocument<Value>(format: StoredFormat<Value>, text: string): DecodeResult<Value> {
   let document: unknown;
   try {
     document = JSON.parse(text);
@@ -62,6 +62,6 @@ function withoutVersion(document: unknown): unknown {
   return content;
 }
 
-function damaged(detail: string): Decoded<never> {
+function damaged(detail: string): DecodeResult<never> {
   return { ok: false, isNewer: false, reason: `is damaged: ${detail}` };
 }

@@ -1,5 +1,5 @@
 import { formatFieldPath, formatObjectRef, objectRefOf, parseResource } from '#api';
-import { copyAside, warnUnusable, type LoadOptions } from '#runtime';
+import { saveInspectionCopy, warnUnusable, type LoadOptions } from '#runtime';
 import type { ManifestObject } from './reading.ts';
 
 /** The warning names at most this many invalid objects. */
@@ -40,7 +40,7 @@ export function readSavedObjects(
       ...(invalidObjects.length > maxNamedObjects ? ['…'] : []),
     ];
     const problem = `${path} has invalid objects: ${names.join(', ')}. Only the other objects are used.`;
-    warnUnusable(logger, renamesUnreadable ? `${problem} ${copyAside(path)}` : problem);
+    warnUnusable(logger, renamesUnreadable ? `${problem} ${saveInspectionCopy(path)}` : problem);
   }
   return objects;
 }

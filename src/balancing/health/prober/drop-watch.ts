@@ -1,4 +1,4 @@
-import { isDropping, type ConntrackReading } from '#runtime';
+import { hasConntrackDropped, type ConntrackReading } from '#runtime';
 import { isSilence, type ProbeOutcome } from '../policy/outcome.ts';
 import type { ProbeSpec } from '../probe-spec.ts';
 
@@ -32,7 +32,7 @@ export class ConntrackDropDetector {
     if (!isSilent && reason !== 'ConnectFailed') return false;
     if (!isSilent || nowMs - this.#readAtMs >= readIntervalMs) {
       const reading = this.#read();
-      if (isDropping(this.#last, reading)) this.#droppedAtMs = nowMs;
+      if (hasConntrackDropped(this.#last, reading)) this.#droppedAtMs = nowMs;
       this.#last = reading ?? this.#last;
       this.#readAtMs = nowMs;
     }

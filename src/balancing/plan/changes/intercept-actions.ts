@@ -1,4 +1,4 @@
-import { networkOfHost } from '#base';
+import { singleAddressCidr } from '#base';
 import type { Interception, HostWideRules } from '#host-network/pure';
 import { formatVirtualServiceKey } from '#ipvs/pure';
 import { overlappingExemptions } from '../host/interceptions.ts';
@@ -40,7 +40,7 @@ export function withInterceptions(rules: HostWideRules, input: Input): HostWideR
       observed.table.get(serviceKeyOf(interception)),
     ])
     .flatMap((service) =>
-      [...(service?.realServers.values() ?? [])].map(({ key }) => networkOfHost(key.rip)),
+      [...(service?.realServers.values() ?? [])].map(({ key }) => singleAddressCidr(key.rip)),
     );
   const interceptions = allInterceptions.map((interception) => ({
     ...interception,

@@ -1,5 +1,5 @@
 import type { AddressHolder, VirtualAddressSpec } from '#api';
-import { flatten, ipFamily, isSameInputs, objectKey, type Caches, type IpAddress } from '#base';
+import { flatten, ipFamily, hasSameFields, objectKey, type Caches, type IpAddress } from '#base';
 import { formatVirtualServiceKey, type VirtualServiceKey } from '#ipvs/pure';
 import { editRecords, toRecordMap } from '../addresses/address-records.ts';
 import type { AddressRecords, Allocations, ChangesInput } from '../types.ts';
@@ -19,7 +19,7 @@ export function pruneAllocations(input: ChangesInput, vips: VipOwnership, caches
     addresses: removeDrainedHolders(input, vips, caches),
     marks: caches.memo(keepUsedMarks, desired.allocations.marks, { services: markServices }),
   };
-  return isSameInputs(keptAllocations, desired.allocations) ? desired.allocations : keptAllocations;
+  return hasSameFields(keptAllocations, desired.allocations) ? desired.allocations : keptAllocations;
 }
 
 type Service = { readonly key: VirtualServiceKey } | undefined;

@@ -4,7 +4,7 @@ import {
   emptyMap,
   flatten,
   isEqualJson,
-  isSameInputs,
+  hasSameFields,
   isSameList,
   keepIfEqual,
   listEdits,
@@ -146,7 +146,7 @@ function* decide(
   // `input.allocations` comes from the ledger, which may not have the last result yet. An equal result then keeps the
   // identity of the last one.
   const lastResult = last?.allocations === input.allocations ? undefined : last?.allocations;
-  const allocations = isSameInputs(input.allocations, edited)
+  const allocations = hasSameFields(input.allocations, edited)
     ? input.allocations
     : keepIfEqual(lastResult, edited);
   return { input, rules, isDecidedTogether, plans, poolNames, rejections, allocations, serverAddresses };
@@ -164,7 +164,7 @@ function findScopes(
   const { virtualServices, addressRecords, allocations, resync = [] } = input;
   const edits = listEdits(last?.input.virtualServices, virtualServices);
   const isSame =
-    last?.rules === rules && edits.length === 0 && isSameInputs(inputsOf(last.input), inputsOf(input));
+    last?.rules === rules && edits.length === 0 && hasSameFields(inputsOf(last.input), inputsOf(input));
   if (last === undefined || last.isDecidedTogether || isDecidedTogether) {
     const lastServerAddresses = last?.serverAddresses;
     if (

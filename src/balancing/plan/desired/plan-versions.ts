@@ -3,7 +3,7 @@ import {
   emptyMap,
   flatten,
   isEqualJson,
-  isSameInputs,
+  hasSameFields,
   isSameMap,
   keepIfEqual,
   listEdits,
@@ -206,7 +206,7 @@ function keepEqualParts(
     packetRules: keepIfEqual(before.packetRules, after.packetRules),
     needs: keepIfEqual(before.needs, after.needs),
   };
-  return isSameInputs(before, kept) ? before : kept;
+  return hasSameFields(before, kept) ? before : kept;
 }
 
 const deliversToNodes = ({ resource }: VirtualServicePlan) => isDeliveredToNodes(resource.spec);

@@ -6,7 +6,7 @@ import {
   ipFamily,
   isEqualJson,
   mergeNetworks,
-  networkOfHost,
+  singleAddressCidr,
   networksOfRange,
   overlapsNetworks,
   type Caches,
@@ -67,8 +67,8 @@ function computeInterceptions(
   // Whole pools are exempt, so that a new VIP changes no rule.
   const vipNetworks = [
     ...pools.flatMap(({ spec }) => spec.addresses.flatMap(networksOfRange)),
-    ...pools.flatMap(({ spec }) => spec.floatingAddresses ?? []).map(networkOfHost),
-    ...vipsWithoutPool.map(networkOfHost),
+    ...pools.flatMap(({ spec }) => spec.floatingAddresses ?? []).map(singleAddressCidr),
+    ...vipsWithoutPool.map(singleAddressCidr),
   ];
   const exemptNetworks = mergeNetworks([
     ...ownNetworks,
@@ -121,5 +121,5 @@ function listOwnNetworks({
     ...nodeAddresses,
     ...apiServerAddresses,
   ];
-  return [...hosts.map(networkOfHost), ...podCidrs, ...serviceCidrs];
+  return [...hosts.map(singleAddressCidr), ...podCidrs, ...serviceCidrs];
 }

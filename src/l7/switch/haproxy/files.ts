@@ -133,18 +133,18 @@ export function readAllocations(stateDirectory: string, options: LoadOptions): r
   // The current folder is removed after the next change, so an unusable file is moved to a path outside of it.
   const unreadablePath = join(switchFolderOf(stateDirectory), allocationsFile);
   const path = join(currentFolder(stateDirectory), allocationsFile);
-  return (loadStoredFile(path, allocationsFormat, { ...options, asidePath: unreadablePath }) ?? []).map(
-    ({ key, name, lines, slots, weights }) => ({
-      key,
-      // The file does not store the pool, which identifies the backend's group of servers and is the first line of the
-      // key.
-      pool: key?.split('\n', 1)[0],
-      name,
-      lines,
-      slots: slots.map((server) => server ?? undefined),
-      weights,
-    }),
-  );
+  return (
+    loadStoredFile(path, allocationsFormat, { ...options, unreadablePathPrefix: unreadablePath }) ?? []
+  ).map(({ key, name, lines, slots, weights }) => ({
+    key,
+    // The file does not store the pool, which identifies the backend's group of servers and is the first line of the
+    // key.
+    pool: key?.split('\n', 1)[0],
+    name,
+    lines,
+    slots: slots.map((server) => server ?? undefined),
+    weights,
+  }));
 }
 
 /** Reads the last written route descriptions, one per line. */

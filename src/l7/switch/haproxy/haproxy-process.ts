@@ -132,7 +132,7 @@ export class HaproxyProcess {
    */
   get isLoading(): boolean {
     const { pid } = this;
-    return pid !== undefined && this.#daemon.lacksHandler(pid, 'SIGUSR2');
+    return pid !== undefined && this.#daemon.lacksSignalHandler(pid, 'SIGUSR2');
   }
 
   /** A new worker takes over the listeners. The old one exits when its last client has left. */
@@ -193,7 +193,7 @@ export class HaproxyProcess {
 
   #noteExit(): void {
     const pid = this.#knownPid;
-    if (pid === undefined || pid === this.#exitedPid || this.#daemon.isOwn(pid)) return;
+    if (pid === undefined || pid === this.#exitedPid || this.#daemon.isDaemonProcess(pid)) return;
     this.#exitedPid = pid;
     if (readSymlink(this.#finishingMarker) === String(pid)) return;
     const signal = this.#child?.pid === pid ? this.#child.signalCode : null;
@@ -213,7 +213,8 @@ export class HaproxyProcess {
     this.#noteExit();
     const knownPid = this.#knownPid;
     const found =
-      this.#daemon.pid ?? (knownPid !== undefined && this.#daemon.isOwn(knownPid) ? knownPid : undefined);
+      this.#daemon.pid ??
+      (knownPid !== undefined && this.#daemon.isDaemonProcess(knownPid) ? knownPid : undefined);
     this.#knownPid = found ?? knownPid;
     return found;
   }

@@ -1,6 +1,6 @@
 import type { FaultReason } from './reason-table.ts';
 
-/** Why a harmless reason cannot hide an outage, however long it is reported. */
+/** What limits a harmless reason, so that it cannot hide an outage. */
 export type HarmlessReasonLimit =
   /** The state is stable: nothing is being waited for. */
   | 'Settled'

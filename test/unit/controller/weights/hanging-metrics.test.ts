@@ -100,7 +100,7 @@ describe('a metrics API that hangs', () => {
 
   it('negative control: then fails a renewal if the Lease has no connection of its own', async (t) => {
     const { leaseFaults } = await runWithHangingMetrics(t, (request, send) =>
-      withoutLimits({ ...request, isReserved: false }, send),
+      withoutLimits({ ...request, usesLeaseConnection: false }, send),
     );
     assert.ok(leaseFaults > 0);
   });

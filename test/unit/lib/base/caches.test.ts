@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it, mock } from 'node:test';
 import fc from 'fast-check';
 import { inAnyOrder } from '../../balancing/plan/world.ts';
-import { Caches, isSameInputs, withEdits } from '#base';
+import { Caches, hasSameFields, withEdits } from '#base';
 
 describe('Caches', () => {
   const subject = {};
@@ -16,7 +16,7 @@ describe('Caches', () => {
     ['a missing input', { a: 1, b: 2 }, { a: 1 }, false],
   ] as const) {
     it(`takes ${scenario} for ${expected ? 'the same' : 'other'} inputs`, () => {
-      assert.equal(isSameInputs(a, b), expected);
+      assert.equal(hasSameFields(a, b), expected);
     });
   }
 

@@ -31,8 +31,8 @@ describe('a removal', () => {
     ['a replacement of everything lacks all', { ...lacking(12, 12), listedCount: 12 }, true],
     ['the list is empty and one entry was known', lacking(1, 1), true],
     ['the list is empty and nothing was known', lacking(0, 0), false],
-    ['the first list is empty against the evidence', lacking(0, 0, { isExpected: true }), true],
-    ['the first list is not empty', lacking(0, 0, { isExpected: true, listedCount: 3 }), false],
+    ['the first list is empty against the evidence', lacking(0, 0, { expectsEntries: true }), true],
+    ['the first list is not empty', lacking(0, 0, { expectsEntries: true, listedCount: 3 }), false],
   ];
   for (const [scenario, list, isHeld] of first) {
     it(`is ${isHeld ? 'held' : 'believed'} when ${scenario}`, () => {
@@ -62,7 +62,7 @@ describe('a removal', () => {
   }
 
   it('of all entries is confirmed by a second empty list', () => {
-    const empty = (requestedMs: number): List => lacking(0, 0, { isExpected: true, requestedMs });
+    const empty = (requestedMs: number): List => lacking(0, 0, { expectsEntries: true, requestedMs });
     const last = evaluateRemoval(empty(100_000), undefined);
     assert.ok(last !== undefined);
     assert.equal(evaluateRemoval(empty(104_000), last), last);

@@ -61,7 +61,7 @@ describe('reflector', () => {
     const rig = await startReflector(t, { list: (reply) => reply.json(widgetList(5, [])), watch: quiet });
     assert.deepEqual(rig.store.state, { kind: 'unsynced' });
     await until('the store is synced', () => rig.store.state.kind === 'synced');
-    assert.deepEqual(rig.store.state, { kind: 'synced', resourceVersion: '5', lists: 1 });
+    assert.deepEqual(rig.store.state, { kind: 'synced', resourceVersion: '5', listCount: 1 });
   });
 
   it('follows events, and hears of each object once', async (t) => {

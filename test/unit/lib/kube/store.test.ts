@@ -140,7 +140,7 @@ describe('store', () => {
     const wait = store.whenSynced();
     store.replace(listOf(5, []));
     await wait;
-    assert.deepEqual(store.state, { kind: 'synced', resourceVersion: '5', lists: 1 });
+    assert.deepEqual(store.state, { kind: 'synced', resourceVersion: '5', listCount: 1 });
   });
 
   it('stops waiting for the first list when the signal says so', async () => {
@@ -202,7 +202,7 @@ describe('store', () => {
         keys.map((key) => entry(key, 1)),
       ),
     );
-    store.replace({ ...listOf(8, []), held: new Set(keys) });
+    store.replace({ ...listOf(8, []), heldRemovals: new Set(keys) });
     assert.equal(store.size, 3);
     store.put(entry('a', 9));
     assert.deepEqual([...store.heldRemovals], ['b', 'c']);

@@ -107,7 +107,7 @@ it('a poll finds the change of a value that has no events', () => {
 it('a shared result is computed again only after a change, which enqueues its key and not its users', () => {
   const { reads, things, put } = open();
   let runs = 0;
-  const shared = reads.share('sum', () => `${++runs} ${things.get('a')?.size}`);
+  const shared = reads.shareResult('sum', () => `${++runs} ${things.get('a')?.size}`);
   for (const user of ['one', 'two']) assert.equal(reads.run(user, shared), '1 undefined');
   reads.forget('sum');
   assert.deepEqual(put('b', { tag: 'red', size: 1 }), []);

@@ -143,7 +143,7 @@ describe('transport', () => {
     const stop = new AbortController();
     for (let i = 0; i < 16; i++) transport.request(get).catch(() => {});
     const waiting = transport.request({ ...get, signal: stop.signal });
-    transport.request({ ...get, isReserved: true }).catch(() => {});
+    transport.request({ ...get, usesLeaseConnection: true }).catch(() => {});
     await until('the requests have come', () => server.requests.length >= 17);
     stop.abort(new Error('enough'));
     await assert.rejects(waiting, /enough/);

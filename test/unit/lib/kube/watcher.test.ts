@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { KubeError } from '#kube';
 import type { ErrorCode } from '#base';
 import {
-  decideNext,
+  nextWatcherStep,
   initialWatcherState,
   type WatcherOutcome,
   type WatcherState,
@@ -34,14 +34,14 @@ describe('watcher', () => {
     [
       'a watch that ended goes on where it was',
       watching('7'),
-      { kind: 'ended', resourceVersion: '9', isAtOnce: false },
+      { kind: 'ended', resourceVersion: '9', hasEndedAtOnce: false },
       watching('9'),
       false,
     ],
     [
       'a watch that ends as soon as it began is not repeated at once',
       watching('7'),
-      { kind: 'ended', resourceVersion: '7', isAtOnce: true },
+      { kind: 'ended', resourceVersion: '7', hasEndedAtOnce: true },
       watching('7'),
       true,
     ],
@@ -138,6 +138,6 @@ describe('watcher', () => {
     ],
   ];
   for (const [scenario, from, outcome, next, isDelayed] of table) {
-    it(scenario, () => assert.deepEqual(decideNext(from, outcome), { next, isDelayed }));
+    it(scenario, () => assert.deepEqual(nextWatcherStep(from, outcome), { next, isDelayed }));
   }
 });

@@ -170,7 +170,7 @@ describe('metrics', () => {
 
   it('of process and Node.js have the names that dashboards for Node.js ask for', async () => {
     const metrics = new Metrics(definitions);
-    metrics.provideProcess();
+    metrics.provideProcessMetrics();
     const samples = await readSamples(metrics);
     for (const name of [
       'process_cpu_user_seconds_total',

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { retrySaving, saveFile } from '#runtime';
+import { retryFailedSaves, saveFile } from '#runtime';
 
 it('a failed write is reported for its folder, and repeated with the newest content', (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'saved-'));
@@ -15,9 +15,9 @@ it('a failed write is reported for its folder, and repeated with the newest cont
   }
   saveFile(kept, 'new');
   saveFile(removed, undefined);
-  assert.match(retrySaving(folder).join(), /cannot be written.*: kept \(EISDIR\)\.$/);
-  assert.deepEqual(retrySaving(`${folder}-other`), []);
+  assert.match(retryFailedSaves(folder).join(), /cannot be written.*: kept \(EISDIR\)\.$/);
+  assert.deepEqual(retryFailedSaves(`${folder}-other`), []);
   for (const path of [kept, removed]) rmSync(`${path}.new`, { recursive: true });
-  assert.deepEqual(retrySaving(folder), []);
+  assert.deepEqual(retryFailedSaves(folder), []);
   assert.deepEqual([readdirSync(folder), readFileSync(kept, 'utf8')], [['kept'], 'new']);
 });
