@@ -307,6 +307,6 @@ function limitWords(schema: OpenApiSchema): string[] {
   return limits;
 }
 
-function renderRule({ name, guarantee, beyondApiServer }: KindReference['rules'][number]): string {
-  return `- \`${name}\`: ${guarantee}${beyondApiServer === undefined ? '' : ` ${beyondApiServer}`}`;
+function renderRule({ name, guarantee, directorOnlyCheck }: KindReference['rules'][number]): string {
+  return `- \`${name}\`: ${guarantee}${directorOnlyCheck === undefined ? '' : ` ${directorOnlyCheck}`}`;
 }

@@ -77,7 +77,16 @@ export async function whenGatewaysListed(
  * those in its status, and `assigned` those that the controller has recorded on it, which survive a backup.
  */
 function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwner {
-  const { namespace, name, createdAt, isRestored, ports, ingress, accepted, hints } = service;
+  const {
+    namespace,
+    name,
+    createdAt,
+    isRestoredFromBackup: isRestored,
+    ports,
+    ingress,
+    accepted,
+    hints,
+  } = service;
   const named = desiredAddresses(service);
   return {
     kind: 'Service',
@@ -96,7 +105,7 @@ function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwn
 }
 
 function gatewayOwner(gateway: GatewayRecord, isServedByUs: boolean): AddressOwner {
-  const { namespace, name, createdAt, isRestored, listeners, status } = gateway;
+  const { namespace, name, createdAt, isRestoredFromBackup: isRestored, listeners, status } = gateway;
   return {
     kind: 'Gateway',
     namespace,

@@ -1,6 +1,6 @@
 import {
   healthCheckTypeOf,
-  listNodeAddresses,
+  listNodePoolAddresses,
   virtualServiceKeyOf,
   type RealServerResource,
   type RealServerSliceResource,
@@ -87,7 +87,7 @@ export function decide(
   const routedPools = new Set(
     view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
   );
-  const nodeAddresses = listNodeAddresses(view.addressPools.map(({ specOnly }) => specOnly));
+  const nodeAddresses = listNodePoolAddresses(view.addressPools.map(({ specOnly }) => specOnly));
   const conflictsByAddress = reportsByAddress(
     workingDirectors(view.directors, absent),
     view.addressPools.map(({ specOnly }) => specOnly),

@@ -1,6 +1,6 @@
 import {
   virtualServiceKeyOf,
-  requeueAtDeadline,
+  requeueWhenStalled,
   type Condition,
   type RealServerResource,
   type RealServerStatus,
@@ -344,7 +344,7 @@ export class RealServerReconciler {
     state.sentStatus = status;
     const outcome = await statusWriter.write(subject, status, signal);
     if (outcome === 'unchanged') state.sentStatus = undefined;
-    const result = requeueAtDeadline(status.conditions, now);
+    const result = requeueWhenStalled(status.conditions, now);
     if (outcome !== 'written') return result;
     state.statusWrittenMs = nowMs;
     if (state.conditions !== status.conditions) onStatus?.(realServer, status.conditions);

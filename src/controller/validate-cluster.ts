@@ -2,7 +2,7 @@
 import {
   apiVersion,
   formatObjectRef,
-  listNodeAddresses,
+  listNodePoolAddresses,
   objectRefOf,
   parseResource,
   requestedAddresses,
@@ -121,7 +121,7 @@ export function validateForCluster(
       unavailableSchedulers: [],
       reservedCidrs: [],
       // Only the cluster knows its nodes.
-      cluster: { ...noCluster, nodes: { '': { addresses: listNodeAddresses(resources.addressPools) } } },
+      cluster: { ...noCluster, nodes: { '': { addresses: listNodePoolAddresses(resources.addressPools) } } },
     },
     allocations: { addresses: {}, marks: {} },
   });

@@ -57,7 +57,7 @@ export function validateManifests(
     knownConfiguration,
   );
   const rejections = listRejections(desired, reading, knownConfiguration);
-  rejections.addOmitted(reading.omitted);
+  rejections.addOmitted(reading.omittedCounts);
   const objects = formatCount(reading.objects.size + manifestConfigurations.length, 'object');
   return {
     problems: [

@@ -4,7 +4,7 @@ import { gatewayType, isOwnerOfType, serviceType } from '#cluster';
 import { isOurListenerSet } from '#controller';
 import {
   findService,
-  isAttachedKind,
+  isGatewayAttachmentKind,
   type ExplainedState,
   type MissingData,
   type Overview,
@@ -372,7 +372,7 @@ function gapsOfCluster(
   ];
   if (gatewayApi === undefined) {
     const message = 'The cluster has no Gateways, because the CRDs of the Gateway API are not installed.';
-    return focus?.kind === 'Gateway' || isAttachedKind(focus?.kind)
+    return focus?.kind === 'Gateway' || isGatewayAttachmentKind(focus?.kind)
       ? [...gaps, { subject: 'Gateways', reason: 'Unsupported', message }]
       : gaps;
   }
@@ -385,7 +385,7 @@ function gapsOfCluster(
   const hasIngresses =
     [focus, ...coreListings.events.items.map(({ object }) => object)].some(
       (ref) => ref?.kind === 'Ingress',
-    ) || gateways.items.some(({ listeners }) => listeners.some(({ tls }) => tls?.isForIngresses));
+    ) || gateways.items.some(({ listeners }) => listeners.some(({ tls }) => tls?.hasIngressCertificates));
   const listings: readonly Listing<unknown>[] = [
     gateways,
     ...routes,

@@ -32,13 +32,13 @@ const noPodsRemedy =
   "Check that the Service's selector matches pods, and why they are not ready: kubectl describe pod NAME";
 
 /**
- * Returns a `parentRef` that names a whole Gateway. `written` is empty, because the reference is in no route's spec.
+ * Returns a `parentRef` that names a whole Gateway. `asWritten` is empty, because the reference is in no route's spec.
  * @param gateway `namespace/name`
  */
 export function parentRefTo(gateway: string): ParentRef {
   const { namespace = '', name } = parseObjectKey(gateway);
   const { group, kind } = gatewayType;
-  return { group, kind, namespace, name, sectionName: undefined, port: undefined, written: {} };
+  return { group, kind, namespace, name, sectionName: undefined, port: undefined, asWritten: {} };
 }
 
 /** Returns the Gateways that a route names, each once. */

@@ -1,4 +1,4 @@
-import { keepsGroupShares, hasOwnRamp, isRampedByDirectors, type VirtualServiceSpec } from '#api';
+import { keepsGroupShares, isRampedByPolicy, isRampedByDirectors, type VirtualServiceSpec } from '#api';
 import { isEqualJson, type Problem } from '#base';
 import type { ContainerResources } from '#cluster';
 import { advisedToKernelWeight, advisedWeightUnit } from '#plan';
@@ -224,7 +224,7 @@ export class WeightPool {
   /** Returns the weights of a RealServer's endpoints, by address. */
   weightsOf(realServerKey: string): ReadonlyMap<string, EndpointWeight> {
     const weights = new Map<string, EndpointWeight>();
-    const unramped = hasOwnRamp(this.#spec) && isRampedByDirectors(this.#spec);
+    const unramped = isRampedByPolicy(this.#spec) && isRampedByDirectors(this.#spec);
     for (const server of this.#servers.get(realServerKey) ?? [])
       weights.set(server.address, { ...this.#weightOf(server), ...(unramped && { unramped }) });
     return weights;

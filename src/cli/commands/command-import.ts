@@ -90,7 +90,7 @@ Exit status: 0 with manifests, 1 without.`,
 };
 
 const files: SourceFiles = {
-  read: (path) => readTextFile(path, { acceptsAnyBytes: true }),
+  read: (path) => readTextFile(path, { fallsBackToLatin1: true }),
   glob: (pattern, cwd) =>
     globSync(pattern, { cwd })
       .filter((path) => statSync(resolve(cwd, path), { throwIfNoEntry: false })?.isDirectory() !== true)
@@ -117,7 +117,7 @@ async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
   if (path === undefined || rest.length > 0) throw new UsageError('name one file, or - for standard input');
   const settings = readSettings(input, importer);
   const name = nameOfInput(path);
-  const read = readInput(path, { acceptsAnyBytes: true });
+  const read = readInput(path, { fallsBackToLatin1: true });
   if (!read.ok) throw new LvsError('LVS_IMPORT_INVALID', `${name}:${read.line}: ${read.message}`);
 
   const converted = importer.convert({

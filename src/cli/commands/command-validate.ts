@@ -169,5 +169,5 @@ function hasClusterObjects({ objects, services = [] }: ManifestReading): boolean
 function checkForCluster(paths: readonly string[], valuesFile: string | undefined): ValidationResult {
   const values = valuesFile === undefined ? undefined : readChartValues(valuesFile);
   const reading = readManifestPaths(paths);
-  return { ...validateForCluster(reading, values), omitted: { ...reading.omitted, note: 0 } };
+  return { ...validateForCluster(reading, values), omitted: { ...reading.omittedCounts, note: 0 } };
 }

@@ -1,11 +1,11 @@
-import { listNodeAddresses, readDirectorStatus } from '#api';
+import { listNodePoolAddresses, readDirectorStatus } from '#api';
 import { lookUpReason } from '#base';
 import {
   addressPoolType,
   directorType,
   nodeType,
   parseNode,
-  parserOf,
+  ownKindParser,
   type ClusterConnection,
 } from '#cluster';
 import { isKubeError, type KubeObject } from '#kube';
@@ -66,7 +66,7 @@ export async function warnBeforeDrain(
 /** Says which addresses of its node a drained director goes on serving. @throws if the user may not read them */
 export async function noteNodeAddresses({ client }: ClusterConnection, name: string): Promise<string> {
   const pools = (await client.listPage(addressPoolType, {}, {})).items as readonly KubeObject[];
-  const listed = listNodeAddresses(pools.map((pool) => parserOf('AddressPool')(pool)));
+  const listed = listNodePoolAddresses(pools.map((pool) => ownKindParser('AddressPool')(pool)));
   const { addresses } = parseNode(await client.get(nodeType, { name }, {}));
   const servedAddresses = addresses.filter((ip) => listed.includes(ip)).join(' and ');
   return (

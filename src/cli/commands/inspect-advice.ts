@@ -42,7 +42,7 @@ function listNatEntries({
     if (!isInUse || ipvsService === undefined) return [];
     const [, protocol] = /^(TCP|UDP|SCTP) /.exec(ipvsService) ?? [];
     if (protocol !== undefined)
-      return { owner, virtual: ipvsService, server: address, socket: `${protocol} ${address}` };
+      return { owner, virtualService: ipvsService, serverLabel: address, socket: `${protocol} ${address}` };
     // A service by firewall mark stands for all ports of the VIPs in the server's IP family. Its servers get the port
     // that the client has used.
     const isIpv6 = address.startsWith('[');
@@ -51,12 +51,12 @@ function listNatEntries({
       .flatMap(({ ip }) =>
         ports.map((text) => {
           const [port = '', name] = text.split(/(?:-\d+)?\//);
-          const server = address.replace(/:0$/, `:${port}`);
+          const serverLabel = address.replace(/:0$/, `:${port}`);
           return {
             owner,
-            virtual: `${name} ${isIpv6 ? `[${ip}]` : ip}:${port}`,
-            server,
-            socket: `${name} ${server}`,
+            virtualService: `${name} ${isIpv6 ? `[${ip}]` : ip}:${port}`,
+            serverLabel,
+            socket: `${name} ${serverLabel}`,
           };
         }),
       );

@@ -1,7 +1,7 @@
 import { formatObjectRef, nearestWord, type ObjectRef } from '#api';
 import {
   findService,
-  isAttachedKind,
+  isGatewayAttachmentKind,
   isRouteKind,
   type DirectorOverview,
   type ListenerSetOverview,
@@ -201,7 +201,7 @@ export function listGatewayAttachments({ services, listenerSets = [] }: Overview
 function listObjectsOfKind(overview: Overview, kind: string): readonly ObjectRef[] {
   if (kind === 'Director') return overview.directors.map(({ name }) => ({ kind, name }));
   if (kind === 'AddressPool') return overview.pools.map(({ name }) => ({ kind, name }));
-  return isAttachedKind(kind)
+  return isGatewayAttachmentKind(kind)
     ? listGatewayAttachments(overview)
     : overview.services.map(({ object }) => object);
 }

@@ -1,6 +1,6 @@
 /** Finds the namespace and kind of the subject: the object that a user has named for `inspect`. */
 import { nearestWord } from '#api';
-import { ipOf, isAttachedKind, type Overview, type RealServerOverview } from '#overview';
+import { ipOf, isGatewayAttachmentKind, type Overview, type RealServerOverview } from '#overview';
 import { UsageError, type CommandIo } from '../command.ts';
 import { withResolvedNamespace } from '../flags/find-namespace.ts';
 import { kindWords, type CommandSubject } from '../flags/subject.ts';
@@ -26,7 +26,7 @@ export async function locateSubject(
       // The status file of a host lists only its first services, so a host is asked for more than the statuses.
       detail: serverKinds.has(kind) ? 'RealServers' : target.kind === 'host' ? 'Services' : 'Statuses',
       // Routes, Ingresses and ListenerSets attach to a Gateway, and are asked for by name.
-      ...(isAttachedKind(kind) && { focus: { kind, name, ...(namespace && { namespace }) } }),
+      ...(isGatewayAttachmentKind(kind) && { focus: { kind, name, ...(namespace && { namespace }) } }),
     });
     return chooseOne(listMatches(overview, { ...subject, namespace }));
   };

@@ -12,7 +12,7 @@ import {
   type ExplainedState,
   type ListenerSetOverview,
   type Overview,
-  formatRank,
+  formatRoleWithReason,
   type OverviewEvent,
   type ReportedProblem,
   type RouteOverview,
@@ -160,7 +160,7 @@ export function formatDirector(director: DirectorOverview, view: InspectView): s
         role &&
           (election ? `${role} for ${ageOf(election.lastTransitionTime, view)} (${election.reason})` : role),
       ],
-      ['Rank', formatRank(director)],
+      ['Rank', formatRoleWithReason(director)],
       [
         'Holds',
         heldVips &&
@@ -319,7 +319,7 @@ function formatDirectors(service: ServiceOverview, view: InspectView): string {
         formatFigure(entry.traffic?.activeConnections),
         formatFigure(entry.traffic?.connectionsPerSecond),
       ],
-      note: [director && formatRank(director), message].filter(Boolean).join('. '),
+      note: [director && formatRoleWithReason(director), message].filter(Boolean).join('. '),
     };
   });
   return formatTable(['DIRECTOR', 'STATE', 'VRRP', 'HOLDS VIP', 'ACTIVE', 'CONN/S'], rows) + rest;

@@ -2,8 +2,8 @@ import { formatObjectRef } from '#api';
 import { formatCount, formatNumber } from '#base';
 import {
   compareStates,
-  formatRank,
-  isAttachedKind,
+  formatRoleWithReason,
+  isGatewayAttachmentKind,
   isMeantToServe,
   type ExplainedState,
   type MissingData,
@@ -92,7 +92,7 @@ function formatGroup({ reason, severity, problems, effects }: ProblemGroup, limi
  */
 function subjectsOf(problems: readonly ReportedProblem[]): readonly string[] {
   const subjects = problems.flatMap(({ service, object, location, message }) => {
-    const ref = isAttachedKind(object?.kind) ? object : (service ?? object);
+    const ref = isGatewayAttachmentKind(object?.kind) ? object : (service ?? object);
     const name = ref && formatObjectRef(ref);
     if (location === undefined) return name ?? [];
     return name === undefined || message.includes(name) ? location : `${name} at ${location}`;
@@ -136,7 +136,7 @@ function formatDirectors({ directors }: Overview): string {
         formatFigure(director.traffic?.connectionsPerSecond),
         director.addresses && formatFirstAndCount(director.addresses),
       ],
-      note: formatRank(director),
+      note: formatRoleWithReason(director),
     })),
   );
 }

@@ -2,7 +2,7 @@ import {
   apiGroup,
   formatWeightRange,
   isIntercepting,
-  listNodeAddresses,
+  listNodePoolAddresses,
   type VirtualServiceResource,
 } from '#api';
 import {
@@ -132,7 +132,7 @@ export function assignAddresses(
       // Node object is missing.
       const isNodeMissing =
         summary?.rejections.some(({ reason }) => reason === 'AddressNotOfNode') &&
-        listNodeAddresses(specsOf(view.addressPools)).includes(ip);
+        listNodePoolAddresses(specsOf(view.addressPools)).includes(ip);
       if (wasNodeAddress(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
       return requestMatcher().keepsAddress(specOnly, ip) ? undefined : false;

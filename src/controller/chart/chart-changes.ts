@@ -1,5 +1,5 @@
 import { apiGroup, apiVersion, describeRemovedChartPool, removedFromValuesAnnotation } from '#api';
-import { fieldsOf, isRestored } from '#cluster';
+import { fieldsOf, isRestoredFromBackup } from '#cluster';
 import type { KubeObject } from '#kube';
 import {
   hasLostAnnotation,
@@ -181,7 +181,7 @@ function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
  */
 function isCopy(object: KubeObject): boolean {
   const uid = annotationOf(object, uidAnnotation);
-  return uid === undefined ? isRestored(object.metadata) : uid !== object.metadata.uid;
+  return uid === undefined ? isRestoredFromBackup(object.metadata) : uid !== object.metadata.uid;
 }
 
 /**

@@ -1,4 +1,9 @@
-import { findBlocker, listNodeAddresses, type AddressPoolResource, type DirectorResource } from '#api';
+import {
+  findUnmetReadyCondition,
+  listNodePoolAddresses,
+  type AddressPoolResource,
+  type DirectorResource,
+} from '#api';
 import { compareText, isEqualJson, harmlessReasons } from '#base';
 import { isDirectorNode, type DirectorPodRecord, type NodeRecord } from '#cluster';
 import type { ReadableStore, StoreEntry } from '#kube';
@@ -136,7 +141,7 @@ export class AbsentDirectors {
     // A director in maintenance takes no clients, so its absence does not matter, unless a service uses the address of
     // its node.
     const isNeeded = (): boolean =>
-      listNodeAddresses(this.#stores.addressPools.values()).some((ip) => node.addresses.includes(ip));
+      listNodePoolAddresses(this.#stores.addressPools.values()).some((ip) => node.addresses.includes(ip));
     if (entry !== undefined && isInMaintenance(entry.object) && !isNeeded()) return undefined;
     const before = this.#faults.get(node.name);
     const isRunning = node.isReady && observation.pods.some((pod) => pod.isRunning);
@@ -216,7 +221,9 @@ function gracePeriodFor({ kind, detail }: AbsenceCause, hasReported: boolean): n
 
 /** Whether the director's own conditions name a fault that keeps it from working. */
 function reportsFault(entry: StoreEntry<DirectorResource> | undefined): boolean {
-  return entry !== undefined && findBlocker(statusOfDirector(entry.object).conditions) !== undefined;
+  return (
+    entry !== undefined && findUnmetReadyCondition(statusOfDirector(entry.object).conditions) !== undefined
+  );
 }
 
 /** Checks both spec and status, because a dead director cannot report that its maintenance has ended. */

@@ -1,6 +1,6 @@
 import { apiVersion, type RealServerSliceSpec } from '#api';
 import { objectKey, type Logger } from '#base';
-import { parserOf, realServerSliceType, realServerType } from '#cluster';
+import { ownKindParser, realServerSliceType, realServerType } from '#cluster';
 import { isKubeError, type KubeClient, type KubeObject } from '#kube';
 import type { SliceView } from './slice-view.ts';
 import {
@@ -148,4 +148,4 @@ export class SliceWriter {
   }
 }
 
-const parseSlice = parserOf('RealServerSlice');
+const parseSlice = ownKindParser('RealServerSlice');

@@ -144,10 +144,12 @@ export function isUnusedTlsListener({
   listener,
   ingresses,
 }: Pick<AttachedListener, 'listener' | 'ingresses'>): boolean {
-  const { isForIngresses = false, certificateRefs = [] } = listener.tls ?? {};
+  const { hasIngressCertificates = false, certificateRefs = [] } = listener.tls ?? {};
   // `secrets` and `passthroughRoutes` are the certificates and the `ssl-passthrough` hosts of the listener's Ingresses.
   const ingressTlsCount = (ingresses?.secrets.size ?? 0) + (ingresses?.passthroughRoutes?.size ?? 0);
-  return terminatesTls(listener) && isForIngresses && certificateRefs.length === 0 && ingressTlsCount === 0;
+  return (
+    terminatesTls(listener) && hasIngressCertificates && certificateRefs.length === 0 && ingressTlsCount === 0
+  );
 }
 
 function checkServerCertificates(

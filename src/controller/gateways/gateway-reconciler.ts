@@ -58,7 +58,7 @@ import {
 } from '#kube';
 import {
   readVirtualServiceStatus,
-  requeueAtDeadline,
+  requeueWhenStalled,
   type RealServerResource,
   type VirtualServiceResource,
   type VirtualServiceSpec,
@@ -385,7 +385,7 @@ export class GatewayReconciler {
     if (sets.length > 0)
       await this.#writeListenerSetStatuses(sets, listenerSetStatuses(input, status), signal);
     if (rejection !== undefined) throw rejection;
-    const waits = [result, this.#warn(gateway, status), requeueAtDeadline(status.conditions, input.now)].map(
+    const waits = [result, this.#warn(gateway, status), requeueWhenStalled(status.conditions, input.now)].map(
       (wait) => (wait.kind === 'again' ? wait.afterMs : Infinity),
     );
     const afterMs = Math.min(...waits, snatWaitMs, waitMs ?? Infinity);

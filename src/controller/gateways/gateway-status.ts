@@ -4,7 +4,7 @@ import {
   isProgressCondition,
   readWarnings,
   warningsCondition,
-  withProgressCondition,
+  withReconcilingOrStalled,
   isStalled,
   type VirtualServiceResource,
   type VirtualServiceStatus,
@@ -95,14 +95,14 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
   const failed = [accepted, programmed].find((condition) => condition.status !== 'True');
   // The Gateway API asks for the reason Invalid even if the certificate is about to be issued.
   const isAwaiting = directorsCondition.status === 'True' && awaitsCertificate(input);
-  // The blocker is what keeps the Gateway from working. `withProgressCondition` turns it into the condition Reconciling
+  // The blocker is what keeps the Gateway from working. `withReconcilingOrStalled` turns it into the condition Reconciling
   // or Stalled.
   const blocker = failed && {
     ...toBlocker(isAwaiting ? { ...failed, reason: 'Pending' } : failed, serviceStatus),
     observedGeneration: generation,
   };
   return {
-    conditions: withProgressCondition(conditions, blocker, { stored: status.conditions, now }),
+    conditions: withReconcilingOrStalled(conditions, blocker, { stored: status.conditions, now }),
     addresses: hasNoPublicAddress ? [] : addressesOf(status.addresses, serviceStatus),
     listeners: listeners
       .filter(isOfGatewaySpec)
@@ -184,7 +184,7 @@ function toBlocker({ reason, message }: Problem, serviceStatus: VirtualServiceSt
   );
   const mayEnd =
     cause === undefined ? reason === 'Pending' || reason === 'NoResources' : cause.type === 'Reconciling';
-  return { reason, message, isFinal: !mayEnd };
+  return { reason, message, needsUserAction: !mayEnd };
 }
 
 function awaitsCertificate({ gateway, listeners, certificates }: GatewayStatusInput): boolean {

@@ -53,11 +53,11 @@ export function routeParents(
   const others = parents.filter(
     ({ controllerName, parentRef }) =>
       controllerName !== gatewayControllerName ||
-      undecided.some(({ written: rawParentRef }) => isEqualJson(rawParentRef, parentRef)),
+      undecided.some(({ asWritten: rawParentRef }) => isEqualJson(rawParentRef, parentRef)),
   );
   const ourEntries = evaluated.map((parent): RouteParent => {
     const { parentRef, backends, readiness, shareNote } = parent;
-    const { written: rawParentRef } = parentRef;
+    const { asWritten: rawParentRef } = parentRef;
     const stored = parents.find(
       ({ controllerName, parentRef: storedRef }) =>
         controllerName === gatewayControllerName && isEqualJson(storedRef, rawParentRef),
@@ -126,8 +126,8 @@ interface RejectedRules {
 function findRejectedRules(route: ServedRoute): RejectedRules {
   const rules = 'rules' in route ? route.rules : [];
   const messages = rules.flatMap((rule) =>
-    // A `closed` rule still matches its requests, and fails them.
-    rule.kind === 'unsupported' ? [`${rule.message}${rule.closed ? '. Its requests fail' : ''}.`] : [],
+    // A `failingRule` rule still matches its requests, and fails them.
+    rule.kind === 'unsupported' ? [`${rule.message}${rule.failingRule ? '. Its requests fail' : ''}.`] : [],
   );
   return { messages, isAll: messages.length > 0 && messages.length === rules.length };
 }

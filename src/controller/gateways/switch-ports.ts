@@ -4,7 +4,7 @@ import {
   objectRefOf,
   readVirtualServiceStatus,
   type VirtualServiceResource,
-  listNodeAddresses,
+  listNodePoolAddresses,
 } from '#api';
 import { objectKey, type Clock, type ObjectKey, type Problem, type Reason, type IpAddress } from '#base';
 import type { GatewayListener, GatewayRecord } from '#cluster';
@@ -158,7 +158,7 @@ interface PortQuery {
 function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQuery): PortChecks {
   const { realServerSlices, directors, nodes, addressPools } = kinds;
   const { addresses, ports, counts, observedGeneration } = readVirtualServiceStatus(virtualService ?? {});
-  const nodeAddresses = listNodeAddresses(addressPools.store.part(poolOutline).values());
+  const nodeAddresses = listNodePoolAddresses(addressPools.store.part(poolOutline).values());
   // Only its own director serves the address of a node, and it does so during maintenance too.
   const serves = ({ name, isInMaintenance }: LiveDirector, ip: IpAddress): boolean =>
     nodeAddresses.includes(ip) ? nodes.store.get(name)?.addresses.includes(ip) === true : !isInMaintenance;

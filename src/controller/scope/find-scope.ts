@@ -1,4 +1,4 @@
-import { listNodeAddresses } from '#api';
+import { listNodePoolAddresses } from '#api';
 import { objectKey, type IpAddress, type ObjectKey } from '#base';
 import type { AddressRecords } from '#plan';
 import type { ClusterLookup, ClusterPart, ClusterView, ServiceObjects } from '../stores/cluster-view.ts';
@@ -52,7 +52,7 @@ export function findScope(
   );
   for (const part of parts) for (const ip of part.addresses) addAddress(ip);
   // Any service may ask for the address of a node without naming it.
-  for (const ip of listNodeAddresses(cluster.context.addressPools.map(({ specOnly }) => specOnly)))
+  for (const ip of listNodePoolAddresses(cluster.context.addressPools.map(({ specOnly }) => specOnly)))
     addAddress(ip);
   for (const key of keys) {
     const objects = cluster.objectsOf(key);

@@ -9,7 +9,7 @@ const nodeNameOf = ({ nodeName }: PodRecord) => ({ nodeName });
  * packets of a VIP with `ipMode: VIP` at the network device, and knows only the pods of its own node for them.
  */
 export function warnOfCilium(
-  { externalTrafficPolicy, hasCiliumNodes }: ServiceRecord,
+  { externalTrafficPolicy, hasCiliumNodeLimit: hasCiliumNodes }: ServiceRecord,
   { pods, nodes }: Pick<TrackedKinds, 'pods' | 'nodes'>,
 ): readonly Problem[] {
   // `hasCiliumNodes`: the Service has the annotation that limits Cilium to some nodes.

@@ -32,8 +32,8 @@ export function canonicalRanges(
  */
 export function needsRangesOnNodes(service: ServiceRecord): boolean {
   return (
-    // `hasLegacyRanges`: the ranges come from an annotation instead of the spec.
-    service.hasLegacyRanges !== true &&
+    // `hasRangesFromAnnotation`: the ranges come from an annotation instead of the spec.
+    service.hasRangesFromAnnotation !== true &&
     readNetworks(service.sourceRanges).some(({ prefixLength }) => prefixLength > 0) &&
     readAnnotations(service)['ip-mode'] !== 'Proxy'
   );

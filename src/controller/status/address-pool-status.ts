@@ -1,7 +1,7 @@
 import {
-  findBlocker,
+  findUnmetReadyCondition,
   warningsCondition,
-  withProgressCondition,
+  withReconcilingOrStalled,
   type AddressPoolConditionType,
   type AddressPoolStatus,
   type UndatedCondition,
@@ -36,7 +36,7 @@ export function addressPoolStatus(
   return {
     ...observed,
     // Adds Reconciling or Stalled if the pool is not Ready.
-    conditions: withProgressCondition(conditions, findBlocker(conditions), {
+    conditions: withReconcilingOrStalled(conditions, findUnmetReadyCondition(conditions), {
       stored: stored.conditions,
       now,
     }),

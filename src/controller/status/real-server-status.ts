@@ -5,9 +5,9 @@ import {
   formatWeightRange,
   healthCheckTypeOf,
   readRealServerStatus,
-  findBlocker,
+  findUnmetReadyCondition,
   warningsCondition,
-  withProgressCondition,
+  withReconcilingOrStalled,
   type HealthCheckType,
   type Condition,
   type UndatedCondition,
@@ -97,7 +97,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
   return withRealServerSummaries({
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     // Adds Reconciling or Stalled if the RealServer is not Ready.
-    conditions: withProgressCondition(conditions, findBlocker(conditions), { stored, now }),
+    conditions: withReconcilingOrStalled(conditions, findUnmetReadyCondition(conditions), { stored, now }),
     counts: {
       endpoints: refused.length + draining.length + serving.length,
       serving: serving.length,

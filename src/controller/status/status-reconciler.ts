@@ -2,9 +2,9 @@ import {
   apiVersion,
   hasAdvisedWeights,
   readAddressPoolStatus,
-  requeueAtDeadline,
-  findBlocker,
-  withProgressCondition,
+  requeueWhenStalled,
+  findUnmetReadyCondition,
+  withReconcilingOrStalled,
   type AddressPoolConditionType,
   type AddressPoolResource,
   type Condition,
@@ -164,7 +164,7 @@ export class StatusReconciler {
       realServers: this.#options.kinds.realServers.store.byIndex('virtualService', key),
     });
     await this.#write(virtualServiceType, entry, { before: conditions, status, signal });
-    return requeueAtDeadline(status.conditions, this.#now);
+    return requeueWhenStalled(status.conditions, this.#now);
   }
 
   async addressPool(name: string, signal: AbortSignal): Promise<WorkResult> {
@@ -218,12 +218,12 @@ export class StatusReconciler {
     );
     const now = this.#now;
     const merged = mergeConditions(stored, [...desired, ...others], now);
-    const conditions = withProgressCondition(merged, findBlocker(merged), { stored, now });
+    const conditions = withReconcilingOrStalled(merged, findUnmetReadyCondition(merged), { stored, now });
     const metadata = { name, ...(namespace === undefined ? {} : { namespace }), uid, resourceVersion };
     const status = { ...(object['status'] as object | undefined), ...observed, conditions };
     const subject = { type, metadata, status: object['status'] };
     await this.#options.statusWriter.write(subject, status, signal);
-    return requeueAtDeadline(conditions, now);
+    return requeueWhenStalled(conditions, now);
   }
 
   get #now(): string {

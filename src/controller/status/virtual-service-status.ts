@@ -2,9 +2,9 @@ import {
   withVirtualServiceSummaries,
   listVipsOrNetworks,
   noBgpSessionReason,
-  findBlocker,
+  findUnmetReadyCondition,
   warningsCondition,
-  withProgressCondition,
+  withReconcilingOrStalled,
   listAnnotationWarnings,
   type RealServerResource,
   type UndatedCondition,
@@ -62,17 +62,17 @@ export function virtualServiceStatus(
     ...weightConditions(weights, stored.conditions),
   ].map((condition) => ({ ...condition, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
-  const found = findBlocker(conditions);
-  // The blocker is what keeps the service from being Ready. `withProgressCondition` turns it into the condition
+  const found = findUnmetReadyCondition(conditions);
+  // The blocker is what keeps the service from being Ready. `withReconcilingOrStalled` turns it into the condition
   // Reconciling, or into Stalled if it is final.
   const blocker = found && {
     ...found,
     message: withoutRemedy(found.message),
-    isFinal: needsUserAction(decision),
+    needsUserAction: needsUserAction(decision),
   };
   return withVirtualServiceSummaries({
     ...observed,
-    conditions: withProgressCondition(conditions, blocker, { stored: stored.conditions, now }),
+    conditions: withReconcilingOrStalled(conditions, blocker, { stored: stored.conditions, now }),
     addresses: assignment?.addresses ?? [],
     ...(assignment?.intercept && { intercept: assignment.intercept }),
     ports: assignment?.ports ?? [],

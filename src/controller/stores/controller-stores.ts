@@ -40,7 +40,7 @@ import {
   parseNamespace,
   parseNode,
   parseReferenceGrant,
-  parserOf,
+  ownKindParser,
   parseService,
   parseServiceCidr,
   parseServicePorts,
@@ -128,28 +128,31 @@ export function watchControllerKinds(
   const kinds = {
     virtualServices: watchKind({
       ...baseOptions(virtualServiceType),
-      parse: unreadable.virtualServices.remember(parserOf('VirtualService')),
+      parse: unreadable.virtualServices.remember(ownKindParser('VirtualService')),
       // For a VirtualService that was never parsed, the store gets a stand-in that keeps its addresses.
       substitute: substituteVirtualService,
     }),
     realServers: watchKind({
       ...baseOptions(realServerType),
-      parse: unreadable.realServers.remember(parserOf('RealServer')),
+      parse: unreadable.realServers.remember(ownKindParser('RealServer')),
       indexes: realServerIndexes,
     }),
     realServerSlices: watchKind({
       ...baseOptions(realServerSliceType),
-      parse: parserOf('RealServerSlice'),
+      parse: ownKindParser('RealServerSlice'),
       indexes: realServerSliceIndexes,
     }),
     addressPools: watchKind({
       ...baseOptions(addressPoolType),
-      parse: unreadable.addressPools.remember(parserOf('AddressPool')),
+      parse: unreadable.addressPools.remember(ownKindParser('AddressPool')),
     }),
-    virtualAddresses: watchKind({ ...baseOptions(virtualAddressType), parse: parserOf('VirtualAddress') }),
+    virtualAddresses: watchKind({
+      ...baseOptions(virtualAddressType),
+      parse: ownKindParser('VirtualAddress'),
+    }),
     directors: watchKind({
       ...baseOptions(directorType),
-      parse: parserOf('Director'),
+      parse: ownKindParser('Director'),
       indexes: directorIndexes,
     }),
     ...(directorNamespace !== undefined && {
@@ -182,10 +185,13 @@ export function watchControllerKinds(
       ...apiServerSliceSelector,
       parse: parseApiServerSlice,
     }),
-    balancingPolicies: watchKind({ ...baseOptions(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
+    balancingPolicies: watchKind({
+      ...baseOptions(balancingPolicyType),
+      parse: ownKindParser('BalancingPolicy'),
+    }),
     // With `mayBeDenied`, a kind also counts as absent if RBAC denies reading it, as the role of an earlier release
     // may.
-    bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: parserOf('BGPPeer') }),
+    bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: ownKindParser('BGPPeer') }),
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
       ...optional(gatewayType),

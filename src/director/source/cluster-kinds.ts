@@ -17,7 +17,7 @@ import {
   parseApiServerSlice,
   parseNamespace,
   parseNode,
-  parserOf,
+  ownKindParser,
   parseServiceCidr,
   realServerSliceType,
   realServerType,
@@ -98,7 +98,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
       substitute: ({ metadata }) => savedObjects.find((last) => last.metadata.uid === metadata.uid),
     });
   const { resources } = lastGood;
-  const parseVirtualService = parserOf('VirtualService');
+  const parseVirtualService = ownKindParser('VirtualService');
   return {
     virtualServices: watchCustomResource(
       virtualServiceType,
@@ -108,16 +108,16 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
       },
       resources.virtualServices,
     ),
-    realServers: watchCustomResource(realServerType, parserOf('RealServer'), resources.realServers),
+    realServers: watchCustomResource(realServerType, ownKindParser('RealServer'), resources.realServers),
     realServerSlices: watchCustomResource(
       realServerSliceType,
-      parserOf('RealServerSlice'),
+      ownKindParser('RealServerSlice'),
       resources.realServerSlices,
     ),
-    addressPools: watchCustomResource(addressPoolType, parserOf('AddressPool'), resources.addressPools),
-    bgpPeers: watchCustomResource(bgpPeerType, parserOf('BGPPeer'), resources.bgpPeers),
+    addressPools: watchCustomResource(addressPoolType, ownKindParser('AddressPool'), resources.addressPools),
+    bgpPeers: watchCustomResource(bgpPeerType, ownKindParser('BGPPeer'), resources.bgpPeers),
     virtualAddresses: watch<VirtualAddressResource>(virtualAddressType, (object) =>
-      withoutServedFlag(dropUnusedFields(parserOf('VirtualAddress')(object))),
+      withoutServedFlag(dropUnusedFields(ownKindParser('VirtualAddress')(object))),
     ),
     namespaces: watch(namespaceType, parseNamespace),
     nodes: watch(nodeType, parseNode),

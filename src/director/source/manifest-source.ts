@@ -143,7 +143,7 @@ export class ManifestSource implements DesiredSource {
         readAt: formatTime(this.#options.clock.wallMs()),
         listNumber: (this.#snapshot.status.listNumber ?? 0) + 1,
       },
-      condition: manifestsReadCondition([...heldProblems, ...errors], isComplete, state.omitted.error),
+      condition: manifestsReadCondition([...heldProblems, ...errors], isComplete, state.omittedCounts.error),
       isComplete,
       heldRemovals,
     };
@@ -217,7 +217,7 @@ function listProblems(
   state: FolderState,
   { path, configuration }: ManifestSourceOptions,
 ): readonly ProblemStatus[] {
-  const { error, warning } = state.omitted;
+  const { error, warning } = state.omittedCounts;
   const unusedConfigurations = state.configurations.filter(({ value }) => !isEqualJson(value, configuration));
   const findings: readonly FolderProblem[] = [
     ...[...state.problems, ...state.notices].map(describeProblem),

@@ -1,4 +1,4 @@
-import { apiVersion, requeueAtDeadline, findBlocker, withProgressCondition } from '#api';
+import { apiVersion, requeueWhenStalled, findUnmetReadyCondition, withReconcilingOrStalled } from '#api';
 import { formatErrorForUser, formatTime, type Logger } from '#base';
 import { directorType, type ClusterConnection, type WatchedKind } from '#cluster';
 import {
@@ -120,7 +120,7 @@ export class DirectorObject {
     const now = formatTime(connection.clock.wallMs());
     const mergedConditions = keepTransitionTimes(stored.conditions, report.conditions, generation);
     // While the director is not ready, this adds the condition `Reconciling`, which becomes `Stalled` after a deadline.
-    const conditions = withProgressCondition(mergedConditions, findBlocker(mergedConditions), {
+    const conditions = withReconcilingOrStalled(mergedConditions, findUnmetReadyCondition(mergedConditions), {
       stored: stored.conditions,
       now,
     });
@@ -135,7 +135,7 @@ export class DirectorObject {
     this.#lastFailure = undefined;
     return outcome === 'gone'
       ? { kind: 'again', afterMs: minIntervalMs }
-      : requeueAtDeadline(conditions, now);
+      : requeueWhenStalled(conditions, now);
   }
 
   async #create(signal: AbortSignal): Promise<void> {

@@ -1,4 +1,4 @@
-import { keepsGroupShares, hasOwnRamp, isRampedByDirectors } from '#api';
+import { keepsGroupShares, isRampedByPolicy, isRampedByDirectors } from '#api';
 import { isEqualJson, isSameMap, type IpAddress } from '#base';
 import type { IpvsTable } from '#ipvs';
 import { advisedWeightUnit, advisedToKernelWeight, type AdvisedWeights, type HealthMemory } from '#plan';
@@ -55,7 +55,7 @@ export class ServiceWeights {
       [...this.#advisedWeights.values()].reduce((sum, weight) => sum + weight, 0) / this.#advisedWeights.size;
     const isLowered = mean < 0.9 * meanWeight && this.#advisedWeights.size === this.#serverAddresses.size;
     const isRamped = isRampedByDirectors(service.spec) && (isLowered || mean > 2 * meanWeight);
-    if (hasOwnRamp(service.spec) && isRamped) this.#advisedWeights.clear();
+    if (isRampedByPolicy(service.spec) && isRamped) this.#advisedWeights.clear();
   }
 
   get service(): WeightedService {

@@ -50,7 +50,7 @@ export function validateTlsPolicy(
   policy: BackendTlsPolicyRecord,
   problemOf: ProblemOfCaCertificates,
 ): ValidatedTlsPolicy {
-  const { namespace, hostname, caCertificateRefs, wellKnown } = policy;
+  const { namespace, hostname, caCertificateRefs, wellKnownCaCertificates } = policy;
   const resolved = resolveCaCertificates(policy, problemOf);
   const reject = (reason: Reason, message: string): ValidatedTlsPolicy => ({
     accepted: { status: 'False', reason, message: `${message} Its servers get no requests.` },
@@ -65,12 +65,14 @@ export function validateTlsPolicy(
       kind === configMapType.kind &&
       problemOf(objectKey({ namespace, name })) === '',
   );
-  if (wellKnown === undefined && usable.length === 0)
+  if (wellKnownCaCertificates === undefined && usable.length === 0)
     return resolved.status === 'Unknown'
       ? { accepted: resolved, resolved, tls: undefined }
       : reject('NoValidCACertificate', 'No CA certificate can be used.');
   const caCertificates =
-    wellKnown === undefined ? usable.map(({ name }) => objectKey({ namespace, name })) : 'System';
+    wellKnownCaCertificates === undefined
+      ? usable.map(({ name }) => objectKey({ namespace, name }))
+      : 'System';
   return {
     accepted: {
       status: 'True',
@@ -87,7 +89,7 @@ const hostnamePattern = /^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$/;
 
 function findUnsupported({
   hostname,
-  wellKnown,
+  wellKnownCaCertificates,
   subjectAltNames,
   options,
 }: BackendTlsPolicyRecord): string | undefined {
@@ -95,8 +97,8 @@ function findUnsupported({
   // HAProxy verifies only the name that it sent as SNI.
   if (subjectAltNames.some(({ type, value }) => type !== 'Hostname' || value !== hostname))
     return 'subjectAltNames has a name other than validation.hostname, the only one that the L7 switch verifies.';
-  if (wellKnown !== undefined && wellKnown !== 'System')
-    return `wellKnownCACertificates is ${wellKnown}, but the L7 switch supports only System.`;
+  if (wellKnownCaCertificates !== undefined && wellKnownCaCertificates !== 'System')
+    return `wellKnownCACertificates is ${wellKnownCaCertificates}, but the L7 switch supports only System.`;
   return options.length === 0
     ? undefined
     : `options has ${options.join(', ')}, which the L7 switch does not support.`;

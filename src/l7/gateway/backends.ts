@@ -78,17 +78,17 @@ function findBackend(ref: BackendRef, { kind, namespace }: ReferringRoute, looku
   const name = objectKey(ref);
   const { backendKind = 'Service' } = lookups;
   // The reference is the DNS name in an Ingress's `auth-url`, and not a Service.
-  if (ref.isHost === true)
+  if (ref.isDnsName === true)
     return { kind: 'found', ref, port: unlistedPort(ref.port ?? 80), externalName: ref.name };
   if (ref.group !== serviceType.group || ref.kind !== serviceType.kind)
     return invalid('InvalidKind', `${ref.kind} ${name} cannot be a backend; only a Service can.`);
   const from = { group: gatewayType.group, kind, namespace };
-  // The IngressClass may share the Service of an `auth-url` with all namespaces (`isShared`). That needs no
+  // The IngressClass may share the Service of an `auth-url` with all namespaces (`isSharedAuthService`). That needs no
   // ReferenceGrant.
-  if (ref.isShared !== true && !mayRefer(from, ref, lookups.grantsOf(ref.namespace)))
+  if (ref.isSharedAuthService !== true && !mayRefer(from, ref, lookups.grantsOf(ref.namespace)))
     return invalid(
       'RefNotPermitted',
-      ref.isShared === false
+      ref.isSharedAuthService === false
         ? `The annotation auth-url names Service ${name} of another namespace. List it in the chart value ingress.loginServices, or add a ReferenceGrant for kind ${kind} of namespace ${namespace}.`
         : `No ReferenceGrant of namespace ${ref.namespace} lets a ${kind} of namespace ${namespace} use ${backendKind} ${ref.name}.`,
     );

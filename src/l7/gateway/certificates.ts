@@ -60,8 +60,8 @@ export function findCertificateRefs(
     message,
   });
   const refs = tls?.certificateRefs ?? [];
-  // A listener with `isForIngresses` presents the certificates of its Ingresses, so it needs none of its own.
-  if (refs.length === 0 && tls?.isForIngresses !== true)
+  // A listener with `hasIngressCertificates` presents the certificates of its Ingresses, so it needs none of its own.
+  if (refs.length === 0 && tls?.hasIngressCertificates !== true)
     return [invalid('InvalidCertificateRef', 'tls.certificateRefs names no Secret.')];
   // A listener has an `origin` if it comes from a ListenerSet. The ListenerSet's own ReferenceGrants and quota then
   // apply, and not those of its Gateway.

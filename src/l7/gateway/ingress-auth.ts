@@ -5,7 +5,7 @@ import { isChangeableHeader } from './ingress-snippets.ts';
 
 export interface IngressAuth {
   /** The server that authorizes requests. Without a namespace, it is in the namespace of the Ingress. */
-  readonly server: Pick<BackendRef, 'name' | 'port' | 'isHost' | 'needsTls'> & {
+  readonly server: Pick<BackendRef, 'name' | 'port' | 'isDnsName' | 'needsTls'> & {
     readonly namespace?: string;
   };
   readonly filter: HttpRouteFilter;
@@ -47,9 +47,9 @@ export function readAuthUrl(
   return {
     server: {
       // A name such as `a.b.svc` is resolved as a Service: requests go straight to its pods, and its namespace must
-      // permit that. Any other name is resolved by DNS (`isHost`).
+      // permit that. Any other name is resolved by DNS (`isDnsName`).
       ...(service === undefined
-        ? { name: host, isHost: true }
+        ? { name: host, isDnsName: true }
         : { name: service, ...(namespace && { namespace }) }),
       port: Number(port ?? (needsTls ? 443 : 80)),
       needsTls,

@@ -9,7 +9,7 @@ import {
   type BackendRef,
   type CanaryPath,
   type HttpRouteRuleRecord,
-  type WrittenPath,
+  type IngressPathRecord,
 } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
 import { isCanaryAnnotation } from './ingress-canary-annotations.ts';
@@ -32,11 +32,11 @@ export function joinCanaries(
   canaries: readonly IngressRoute[],
 ): readonly IngressRoute[] {
   if (canaries.length === 0) return routes;
-  const additions = new Map<WrittenPath, CanaryBackend>();
+  const additions = new Map<IngressPathRecord, CanaryBackend>();
   const joinedCanaries = canaries.map((route) => addCanary(route, routes, additions));
   const mains = routes.map((route) => {
     const rules = route.rules.map((record) =>
-      withCanary(record, record.written && additions.get(record.written)),
+      withCanary(record, record.ingressPath && additions.get(record.ingressPath)),
     );
     const isSame = rules.every((record, index) => record === route.rules[index]);
     return isSame ? route : { ...route, rules, backendRefs: rules.flatMap(listRuleServices) };
@@ -47,7 +47,7 @@ export function joinCanaries(
 function addCanary(
   route: IngressRoute,
   mains: readonly IngressRoute[],
-  additions: Map<WrittenPath, CanaryBackend>,
+  additions: Map<IngressPathRecord, CanaryBackend>,
 ): IngressRoute {
   if (route.ingress.canary === undefined) return route;
   const { paths, ...canary } = route.ingress.canary;
@@ -87,12 +87,16 @@ function addCanary(
 function findMain(
   { path, pathType, backend: { namespace } }: CanaryPath,
   routes: readonly IngressRoute[],
-): { readonly route: IngressRoute; readonly written: WrittenPath; readonly backend: BackendRef } | undefined {
+):
+  | { readonly route: IngressRoute; readonly written: IngressPathRecord; readonly backend: BackendRef }
+  | undefined {
   for (const route of routes) {
-    const record = route.rules.find(({ written }) => written?.path === path && written.pathType === pathType);
-    if (record?.kind !== 'supported' || record.written === undefined) continue;
+    const record = route.rules.find(
+      ({ ingressPath }) => ingressPath?.path === path && ingressPath.pathType === pathType,
+    );
+    if (record?.kind !== 'supported' || record.ingressPath === undefined) continue;
     const [backend] = record.backendRefs;
-    return backend?.namespace === namespace ? { route, written: record.written, backend } : undefined;
+    return backend?.namespace === namespace ? { route, written: record.ingressPath, backend } : undefined;
   }
   return undefined;
 }

@@ -61,8 +61,8 @@ export function admitIngresses<Listener extends ListenerRoutes>(
       continue;
     }
     owners.register(host, route, route.hostnames.length === 0 && host.startsWith('*'));
-    // A listener with `isForIngresses` presents the certificates of its Ingresses.
-    if (!isIngressRoute(route) || state.attached.listener.tls?.isForIngresses !== true) continue;
+    // A listener with `hasIngressCertificates` presents the certificates of its Ingresses.
+    if (!isIngressRoute(route) || state.attached.listener.tls?.hasIngressCertificates !== true) continue;
     const { namespace, ingress } = route;
     if (ingress.secretName === undefined) continue;
     const secret = objectKey({ namespace, name: ingress.secretName });
@@ -87,7 +87,9 @@ export function sharesHosts(route: ServedRoute): boolean {
 }
 
 function describeTakenHost({ rules, ingress }: IngressRoute, host: string): Problem {
-  const paths = [...new Set(rules.flatMap(({ written }) => (written?.isProtected ? written.path : [])))];
+  const paths = [
+    ...new Set(rules.flatMap(({ ingressPath }) => (ingressPath?.isProtected ? ingressPath.path : []))),
+  ];
   const listed = paths.slice(0, 4).join(', ') + (paths.length > 4 ? ' and more' : '');
   const message =
     `An Ingress or route of another namespace has the requests for ${host === '*' ? 'unknown hosts' : host}.` +

@@ -1,15 +1,15 @@
 /**
  * Models the `location` blocks that ingress-nginx generates for the paths of one host, and which of them nginx chooses
- * for a request. A `WrittenPath` is a path as the user wrote it in an Ingress.
+ * for a request. A `IngressPathRecord` is a path as the user wrote it in an Ingress.
  */
 import { compilePattern } from '#api';
 import { compareText } from '#base';
-import type { WrittenPath } from '#cluster';
+import type { IngressPathRecord } from '#cluster';
 import { matchRegexLocation, matchTextLocation, splitPattern, type PathMatch } from './ingress-paths.ts';
 
 export interface Location {
   /** The path of an Ingress from which the location is generated. */
-  readonly owner: WrittenPath;
+  readonly owner: IngressPathRecord;
   /** The path or pattern that follows the word `location` in nginx's configuration. */
   readonly text: string;
   /** Our equivalent of the location. It matches all requests of the location, and seldom others. */
@@ -25,12 +25,12 @@ export class Locations {
    * case, even exact ones.
    */
   readonly arePatterns: boolean;
-  readonly #byOwner: ReadonlyMap<WrittenPath, readonly Location[]>;
+  readonly #byOwner: ReadonlyMap<IngressPathRecord, readonly Location[]>;
   /** By the text with which all request paths of a location begin. */
   readonly #byStart: ReadonlyMap<string, readonly Location[]>;
 
   /** @param paths the oldest first */
-  constructor(paths: readonly WrittenPath[]) {
+  constructor(paths: readonly IngressPathRecord[]) {
     const uniquePaths = [
       ...Map.groupBy(paths, ({ path, pathType }) => `${pathType} ${path}`).values(),
     ].flatMap((duplicates) => duplicates.slice(0, 1));
@@ -66,7 +66,7 @@ export class Locations {
   }
 
   /** Returns the locations of a path, or none if the path repeats an older one. */
-  of(path: WrittenPath): readonly Location[] {
+  of(path: IngressPathRecord): readonly Location[] {
     return this.#byOwner.get(path) ?? [];
   }
 
@@ -102,7 +102,7 @@ export class Locations {
   }
 
   /** Whether nginx reads a path as a regular expression, and the path has special characters. */
-  isExpression({ path }: WrittenPath): boolean {
+  isExpression({ path }: IngressPathRecord): boolean {
     return this.arePatterns && splitPattern(path)?.ending !== '';
   }
 }
@@ -112,7 +112,7 @@ export class Locations {
  * matches whole segments.
  */
 function listTexts(
-  { path, pathType, isPattern }: WrittenPath,
+  { path, pathType, isPattern }: IngressPathRecord,
   exactPaths: ReadonlySet<string>,
 ): readonly (readonly [text: string, isExact: boolean])[] {
   // The path type `Default` stands for the default backend of an Ingress.

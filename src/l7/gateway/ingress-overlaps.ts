@@ -3,12 +3,12 @@
  * although nginx would prefer them. The L7 switch orders paths both by nginx's rank and by length, and a protected path
  * wins if it is first in either order.
  */
-import type { WrittenPath } from '#cluster';
+import type { IngressPathRecord } from '#cluster';
 import { isAcmeChallenge, startOfPattern } from './ingress-paths.ts';
 import { prefixOf } from './paths.ts';
 
 interface RankedPath {
-  readonly path: WrittenPath;
+  readonly path: IngressPathRecord;
   /** The precedence that nginx would give the path. A higher rank wins. */
   readonly rank: number;
 }
@@ -32,12 +32,12 @@ const specialLengths = { exact: 2e6, unsupported: 1e6 } as const;
 export function describeOverlaps(
   paths: readonly RankedPath[],
   ignoresCase: boolean,
-): ReadonlyMap<WrittenPath, string> {
+): ReadonlyMap<IngressPathRecord, string> {
   const longestFirst = paths
     .flatMap((path) => measure(path, ignoresCase) ?? [])
     .toSorted((a, b) => b.length - a.length);
   const protectedPaths = [...longestFirst.entries()].filter(([, { path }]) => path.isProtected);
-  const warnings = new Map<WrittenPath, string>();
+  const warnings = new Map<IngressPathRecord, string>();
   for (const [openIndex, openPath] of longestFirst.entries()) {
     if (openPath.path.isProtected) continue;
     const [protectedIndex, protectedPath] =
@@ -61,8 +61,8 @@ function measure({ path, rank }: RankedPath, ignoresCase: boolean): MeasuredPath
   const start = match.start ?? (isPattern ? startOfPattern(path.path) : `${prefixOf(match)}/`);
   let length = path.pathType === 'Default' ? -1 : (match.prefixLength ?? prefixOf(match).length);
   if (match.path.type === 'Exact') length = specialLengths.exact;
-  // `closedStart` is set if the path is protected but not supported, so that its requests must fail.
-  if (path.closedStart !== undefined) length = specialLengths.unsupported;
+  // `failingPrefix` is set if the path is protected but not supported, so that its requests must fail.
+  if (path.failingPrefix !== undefined) length = specialLengths.unsupported;
   const matchesOtherCases = ignoresCase && !isPattern && /[a-z]/i.test(start);
   return { path, rank, length, matchesOtherCases, start: ignoresCase ? start.toLowerCase() : start };
 }

@@ -71,13 +71,13 @@ export function admitPassthrough(
 /**
  * Whether the route only serves ACME challenges, and has no annotation that makes other paths of the host fail
  * (`hostClosure`). cert-manager adds an Ingress for the challenges at each renewal. It needs only HTTP, so it does not
- * prevent passthrough. The `written` of a rule is the path of the Ingress that it comes from.
+ * prevent passthrough. The `ingressPath` of a rule is the path of the Ingress that it comes from.
  */
 function isAcmeSolver(route: ServedRoute): boolean {
   return (
     isIngressRoute(route) &&
     !route.ingress.hostClosure &&
-    route.rules.every(({ written }) => written && isAcmeChallenge(written))
+    route.rules.every(({ ingressPath }) => ingressPath && isAcmeChallenge(ingressPath))
   );
 }
 

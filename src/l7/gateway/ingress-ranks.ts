@@ -6,11 +6,11 @@
  * The L7 switch orders the matches of a host in two ways: by this rank, which follows nginx, and by length, as the
  * Gateway API does. A match with `onlyBy` counts in only one of the two orders.
  *
- * The `written` of a rule is its path as the user wrote it. The `start` of a match is the text with which all its
+ * The `ingressPath` of a rule is its path as the user wrote it. The `start` of a match is the text with which all its
  * request paths begin.
  */
 import { compareText, isSameList, memoizeWith, objectKey, type Problem } from '#base';
-import { ruleOf, type HttpRouteRuleRecord, type WrittenPath } from '#cluster';
+import { ruleOf, type HttpRouteRuleRecord, type IngressPathRecord } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
 import { closedRule } from './closed-routes.ts';
 import { compareAge } from './compare-age.ts';
@@ -63,7 +63,9 @@ export function joinIngresses(
 }
 
 function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
-  const paths = [...new Set(routes.flatMap(({ rules }) => rules.flatMap(({ written }) => written ?? [])))];
+  const paths = [
+    ...new Set(routes.flatMap(({ rules }) => rules.flatMap(({ ingressPath }) => ingressPath ?? []))),
+  ];
   const host = new HostPaths(paths);
   // Some annotations, such as `server-snippet`, may protect paths of the whole host. We cannot apply them, so requests
   // for those paths fail for all Ingresses of the host (`hostClosure`).
@@ -78,12 +80,12 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
     const conditions = { headers: wildcardHostConditions(hostnames[0]), queryParams: [] };
     const rules = [
       ...route.rules.map((record) =>
-        withMatches(record, record.written ? host.matchesOf(record.written) : appRootMatches),
+        withMatches(record, record.ingressPath ? host.matchesOf(record.ingressPath) : appRootMatches),
       ),
       ...closedMatches.map((match) => closedRule([{ ...match, ...conditions }])),
     ];
     const problems = [
-      ...route.rules.flatMap(({ written }) => (written ? host.differencesOf(written) : [])),
+      ...route.rules.flatMap(({ ingressPath }) => (ingressPath ? host.differencesOf(ingressPath) : [])),
       ...hostClosingRoutes
         .filter((closingRoute) => objectKey(closingRoute) !== objectKey(route))
         .slice(0, 4)
@@ -128,12 +130,12 @@ function withMatches(record: HttpRouteRuleRecord, paths: readonly PathMatch[]): 
 class HostPaths {
   readonly #locations: Locations;
   /** The matches of each path. The first is the path's own; the others add requests that nginx would give it. */
-  readonly #matches = new Map<WrittenPath, PathMatch[]>();
-  readonly #differences = new Map<WrittenPath, string>();
-  readonly #overlaps: ReadonlyMap<WrittenPath, string>;
+  readonly #matches = new Map<IngressPathRecord, PathMatch[]>();
+  readonly #differences = new Map<IngressPathRecord, string>();
+  readonly #overlaps: ReadonlyMap<IngressPathRecord, string>;
 
   /** @param paths the oldest first */
-  constructor(paths: readonly WrittenPath[]) {
+  constructor(paths: readonly IngressPathRecord[]) {
     this.#locations = new Locations(paths);
     this.#rankOwnMatches(paths);
     for (const path of paths.filter((candidate) => !isAcmeChallenge(candidate))) {
@@ -156,14 +158,14 @@ class HostPaths {
     return this.#locations.arePatterns;
   }
 
-  matchesOf(path: WrittenPath): readonly PathMatch[] {
+  matchesOf(path: IngressPathRecord): readonly PathMatch[] {
     const ranked = (this.#matches.get(path) ?? [])
       .flatMap((match) => withLowerCaseCopy(match, this.ignoresCase))
       .map((match, index): PathMatch => (index === 0 ? match : { ...match, onlyBy: 'Rank' }));
-    return path.closedStart === undefined ? ranked : [...ranked, matchUnsupportedPath(path.closedStart)];
+    return path.failingPrefix === undefined ? ranked : [...ranked, matchUnsupportedPath(path.failingPrefix)];
   }
 
-  differencesOf(path: WrittenPath): readonly Problem[] {
+  differencesOf(path: IngressPathRecord): readonly Problem[] {
     return [this.#differences.get(path), this.#overlaps.get(path)].flatMap((text) =>
       text === undefined ? [] : nginxDifference(`The path ${path.path} ${text}.`),
     );
@@ -173,11 +175,11 @@ class HostPaths {
    * Ranks the match that each path has by itself. The order is that of nginx, except that an open prefix never hides a
    * longer one, as `/(.*)` would hide `/ui`.
    */
-  #rankOwnMatches(paths: readonly WrittenPath[]): void {
+  #rankOwnMatches(paths: readonly IngressPathRecord[]): void {
     const locations = this.#locations;
     const openPrefixRanks = new Map<string, number>();
     // Of two paths that differ only in case, the protected one must get its requests.
-    const isFavoured = ({ isProtected, path }: WrittenPath) =>
+    const isFavoured = ({ isProtected, path }: IngressPathRecord) =>
       isProtected && path !== locations.foldCase(path);
     const ordered = paths
       .flatMap((path) =>
@@ -210,7 +212,7 @@ class HostPaths {
    * Warns the owner of a protected prefix if an open path beats it both by rank and by length, and so serves its
    * requests without protection.
    */
-  #noteLostProtection(path: WrittenPath, oldestFirst: readonly WrittenPath[]): void {
+  #noteLostProtection(path: IngressPathRecord, oldestFirst: readonly IngressPathRecord[]): void {
     const { match } = path;
     if (!path.isProtected || path.pathType === 'Default' || match?.path.type !== 'PathPrefix') return;
     const prefix = prefixOf(match);
@@ -235,7 +237,7 @@ class HostPaths {
    * Handles a path that matches more in nginx than its `pathType` says, as `/login` matches `/login.php`. A protected
    * path gets those requests too, and an open one gets a warning.
    */
-  #handleWiderLocations(path: WrittenPath): void {
+  #handleWiderLocations(path: IngressPathRecord): void {
     const ownMatch = path.match;
     if (ownMatch === undefined) return;
     const wider = this.#locations.of(path).filter(({ match }) => !covers(ownMatch, match));
@@ -249,7 +251,7 @@ class HostPaths {
       );
   }
 
-  #describeWiderLocation(path: WrittenPath): string {
+  #describeWiderLocation(path: IngressPathRecord): string {
     const { type, value } = path.match?.path ?? {};
     if (type === 'RegularExpression' || /[^-\w/.~]/.test(value ?? ''))
       return this.#locations.isExpression(path) && type !== 'RegularExpression'
@@ -262,7 +264,7 @@ class HostPaths {
    * Handles the shortest request paths of a match, which nginx may give to another location: we match `/a` for
    * `/a/(.*)`, and nginx does not. If that location is protected, it gets those requests here too.
    */
-  #handleShortestRequests(path: WrittenPath): void {
+  #handleShortestRequests(path: IngressPathRecord): void {
     const { match } = path;
     if (match === undefined || match.path.type === 'RegularExpression' || path.pathType === 'Default') return;
     const shortestPaths = (this.#matches.get(path) ?? []).flatMap((pathMatch) => {

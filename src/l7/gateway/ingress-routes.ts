@@ -15,7 +15,7 @@ import {
   type IngressOrigin,
   type IngressPath,
   type IngressRule,
-  type WrittenPath,
+  type IngressPathRecord,
 } from '#cluster';
 import type { IngressRoute } from './attachment.ts';
 import { readAnnotations } from './ingress-annotations.ts';
@@ -205,7 +205,7 @@ class IngressTranslator {
       return [this.#route(host, servedRules, { ...origin, lacksRedirect })];
     }
     const httpRules = servedRules.flatMap((record) => {
-      if (record.written && isAcmeChallenge(record.written)) return [record];
+      if (record.ingressPath && isAcmeChallenge(record.ingressPath)) return [record];
       // Without a certificate, a trusted proxy in front may end TLS, and a redirect would be a loop.
       const behindProxy = tls === undefined ? [withHttpsHeader(record)] : [];
       return [...behindProxy, redirectToHttps(record)];
@@ -284,18 +284,18 @@ class IngressTranslator {
         ? { ...matchPathsStartingWith(start), prefixLength: path.length }
         : undefined;
     const isPattern = usesRegex || (rewriteTarget ?? path) !== path;
-    const closedStart = isProtected && !isSupported ? start : undefined;
-    // `written` is the path as the Ingress has it. Requests that begin with its `closedStart` get an error.
-    const written = { path, pathType, isPattern, isProtected, match, closedStart };
+    const failingPrefix = isProtected && !isSupported ? start : undefined;
+    // `written` is the path as the Ingress has it. Requests that begin with its `failingPrefix` get an error.
+    const written = { path, pathType, isPattern, isProtected, match, failingPrefix };
     const behaviour = isSupported && !this.#isClosed ? this.#behaviourOf(written, backend) : {};
     return {
       ...makeRule(match ? [{ ...match, headers, queryParams: [] }] : [], behaviour),
-      written,
+      ingressPath: written,
       isProtected,
     };
   }
 
-  #behaviourOf(written: WrittenPath, backend: IngressBackend | undefined): RuleBehaviour {
+  #behaviourOf(written: IngressPathRecord, backend: IngressBackend | undefined): RuleBehaviour {
     const {
       redirect,
       rewriteTarget = written.path,
@@ -383,8 +383,8 @@ class IngressTranslator {
     if (auth === undefined) return [];
     const { namespace = this.#ingress.namespace, name } = auth.server;
     // `loginServices` lists the `auth-url` Services that the IngressClass shares with all namespaces.
-    const isShared = this.#context.loginServices?.includes(`${namespace}/${name}`) === true;
-    return [{ ...auth.server, group: '', kind: 'Service', namespace, weight: 1, isShared }];
+    const isSharedAuthService = this.#context.loginServices?.includes(`${namespace}/${name}`) === true;
+    return [{ ...auth.server, group: '', kind: 'Service', namespace, weight: 1, isSharedAuthService }];
   }
 
   #route(host: string | undefined, rules: readonly Rule[], ingress: IngressOrigin): IngressRoute {
@@ -400,7 +400,7 @@ class IngressTranslator {
       uid,
       generation,
       createdAt,
-      parentRefs: [{ group, kind, ...parent, sectionName: undefined, port: undefined, written: parent }],
+      parentRefs: [{ group, kind, ...parent, sectionName: undefined, port: undefined, asWritten: parent }],
       parents: [],
       hostnames: host === undefined ? [] : [host],
       ...(sourceRanges && { sourceRanges }),

@@ -10,7 +10,7 @@ import {
   type HttpRouteFilter,
   type IngressActions,
 } from '#api';
-import type { WrittenPath } from '#cluster';
+import type { IngressPathRecord } from '#cluster';
 import { splitPattern, toPattern } from './ingress-paths.ts';
 
 export interface RewriteOrRedirect extends Pick<IngressActions, 'pattern' | 'rewrite' | 'redirect'> {
@@ -33,7 +33,7 @@ export function isUrl(template: string): boolean {
  * @param written the path of the Ingress as the user wrote it; it is protected if the Ingress restricts its clients,
  * for example by a login
  */
-export function translateRewrite(target: string, written: WrittenPath): RewriteOrRedirect | string {
+export function translateRewrite(target: string, written: IngressPathRecord): RewriteOrRedirect | string {
   const { path, match, isProtected } = written;
   if (target === path) return {};
   if (isUrl(target))

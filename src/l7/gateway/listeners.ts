@@ -1,4 +1,4 @@
-import { apiGroup, listNodeAddresses } from '#api';
+import { apiGroup, listNodePoolAddresses } from '#api';
 import type { Problem } from '#base';
 import {
   defaultQuotas,
@@ -51,7 +51,7 @@ export function needsSwitch({ protocol }: Pick<GatewayListener, 'protocol'>): bo
 type AddressedGateway = Pick<GatewayRecord, 'annotations'> & {
   status: Pick<GatewayRecord['status'], 'addresses'>;
 };
-type Pools = Parameters<typeof listNodeAddresses>[0];
+type Pools = Parameters<typeof listNodePoolAddresses>[0];
 
 /**
  * Returns the value of the annotation `forwarding` with which a Gateway keeps its client addresses: NAT if it has or
@@ -62,7 +62,7 @@ export function clientPreservingMethod({ status }: AddressedGateway, pools: Pool
   const all = [...pools];
   const defaults = status.addresses.length === 0 ? all.filter(({ spec }) => spec.default) : [];
   const willGetNodeAddress = defaults.length > 0 && defaults.every(({ spec }) => spec.announce?.node);
-  const hasNodeAddress = listNodeAddresses(all).some((ip) =>
+  const hasNodeAddress = listNodePoolAddresses(all).some((ip) =>
     status.addresses.some(({ value }) => value === ip),
   );
   return hasNodeAddress || willGetNodeAddress ? 'NAT' : 'DR';

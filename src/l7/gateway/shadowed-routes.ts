@@ -38,8 +38,8 @@ const matchesOf = memoize((route: ServedRoute): readonly string[] => {
   if (!('rules' in route)) return [route.kind];
   return (
     route.rules
-      // An unsupported rule keeps its matches in `closed`, so that their requests fail.
-      .flatMap((record) => (record.kind === 'supported' ? record.rule : record.closed)?.matches ?? [])
+      // An unsupported rule keeps its matches in `failingRule`, so that their requests fail.
+      .flatMap((record) => (record.kind === 'supported' ? record.rule : record.failingRule)?.matches ?? [])
       .map((match) => `${route.kind} ${JSON.stringify(match)}`)
   );
 });

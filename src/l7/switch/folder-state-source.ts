@@ -95,9 +95,9 @@ export class FolderStateSource implements DesiredStateSource {
 
   problems({ rejections, names }: DesiredSwitchState): readonly SwitchProblem[] {
     if (this.#state === undefined) return [];
-    // `omitted` counts the problems beyond the listed ones. `heldRemovals` counts the missing objects that stay until a
+    // `omittedCounts` counts the problems beyond the listed ones. `heldRemovals` counts the missing objects that stay until a
     // second read confirms their removal.
-    const { problems, notices, omitted, error, heldRemovals, objects } = this.#state;
+    const { problems, notices, omittedCounts, error, heldRemovals, objects } = this.#state;
     const toProblem = (message: string): SwitchProblem => ({ message });
     return [
       ...(error === undefined ? [] : [toProblem(formatErrorForUser(error))]),
@@ -106,7 +106,7 @@ export class FolderStateSource implements DesiredStateSource {
         object: problem.object && formatObjectRef(problem.object),
         message: problem.message,
       })),
-      ...formatOmitted({ ...omitted, note: 0 }).map(toProblem),
+      ...formatOmitted({ ...omittedCounts, note: 0 }).map(toProblem),
       ...(heldRemovals === 0
         ? []
         : [

@@ -47,11 +47,11 @@ export function previewSwitch(
 }
 
 /** An unreadable folder yields no objects here. The director's part of the preview reports the cause. */
-function readObjects(folder: string): Pick<ManifestReading, 'objects' | 'rejected'> {
+function readObjects(folder: string): Pick<ManifestReading, 'objects' | 'standInSources'> {
   try {
     return readManifestFolder(folder);
   } catch (error) {
     if (!isLvsError(error, 'LVS_MANIFEST_FOLDER')) throw error;
-    return { objects: new Map(), rejected: [] };
+    return { objects: new Map(), standInSources: [] };
   }
 }

@@ -1,10 +1,10 @@
 import { kindDescriptions, type KindDescription } from './kinds.ts';
 import { apiGroup, apiVersion } from './schema/metadata.ts';
-import { openApiSchema, withRules, type OpenApiSchema } from './schema/open-api.ts';
+import { openApiSchema, withCelRules, type OpenApiSchema } from './schema/open-api.ts';
 import type { PrinterColumn } from './printer-columns.ts';
 import { withDescribedDefaults, withoutDefaultsInLists } from './schema/described-defaults.ts';
 import { statusOpenApi } from './schema/status-open-api.ts';
-import { withRelatedKeywords } from './schema/related-keywords.ts';
+import { withForeignKeywordHints } from './schema/related-keywords.ts';
 
 /** The part of apiextensions.k8s.io/v1 CustomResourceDefinition that we use. */
 export interface CustomResourceDefinition {
@@ -92,7 +92,7 @@ function objectSchema({
   status,
   rules,
 }: KindDescription): OpenApiSchema {
-  const specSchema = withRelatedKeywords(openApiSchema(spec, { keepsFormatDescriptions: false }), kind);
+  const specSchema = withForeignKeywordHints(openApiSchema(spec, { keepsFormatDescriptions: false }), kind);
   const schema: OpenApiSchema = {
     description: purpose,
     type: 'object',
@@ -109,7 +109,7 @@ function objectSchema({
     },
     ...(specSchema.default === undefined ? { required: ['spec'] } : {}),
   };
-  return withRules(
+  return withCelRules(
     schema,
     rules.flatMap(({ cel }) => cel),
   );

@@ -53,7 +53,7 @@ export {
   usesConnectionCounts,
   keepsGroupShares,
   hasAdvisedWeights,
-  hasOwnRamp,
+  isRampedByPolicy,
   metricsOf,
   type EndpointMetricsSpec,
   type PrometheusMetricsSpec,
@@ -168,7 +168,7 @@ export {
   countPoolAddresses,
   defaultKeepReleasedSeconds,
   isNamespaceAdmitted,
-  listNodeAddresses,
+  listNodePoolAddresses,
   type AddressPoolResource,
 } from './address-pool/address-pool.ts';
 export {
@@ -231,13 +231,13 @@ export { priorityElectionVrid, routedElectionVrid } from './director/router-ids.
 export { blocksReady, mergeCondition, type Condition, type UndatedCondition } from './schema/conditions.ts';
 export { joinFirstEntries, formatWeightRange } from './schema/column-texts.ts';
 export {
-  requeueAtDeadline,
+  requeueWhenStalled,
   applyGraceMs,
-  findBlocker,
+  findUnmetReadyCondition,
   isProgressCondition,
   isStalled,
   stallTimeouts,
-  withProgressCondition,
+  withReconcilingOrStalled,
   type Blocker,
 } from './schema/progress.ts';
 export { customResourceDefinitions } from './custom-resource.ts';

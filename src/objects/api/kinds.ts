@@ -44,14 +44,14 @@ export interface KindDescription {
   /** Undefined if the kind has no status. */
   readonly status: z.ZodObject | undefined;
   /**
-   * The validation rules. `guarantee` says what holds for every valid object, and `beyondApiServer` what the CEL rules
+   * The validation rules. `guarantee` says what holds for every valid object, and `directorOnlyCheck` what the CEL rules
    * cannot check. Both are sentences for the API reference.
    */
   readonly rules: readonly {
     readonly name: string;
     readonly guarantee: string;
     readonly cel: readonly CelRule[];
-    readonly beyondApiServer?: string;
+    readonly directorOnlyCheck?: string;
   }[];
   readonly columns: readonly PrinterColumn[];
   /** The fields that `kubectl get --field-selector` supports. */

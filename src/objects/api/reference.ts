@@ -28,13 +28,13 @@ export interface KindReference {
   /** The schema of the status, or undefined if the kind has none. */
   readonly status: OpenApiSchema | undefined;
   /**
-   * The validation rules. `guarantee` says what holds for every valid object, and `beyondApiServer` what the API server
+   * The validation rules. `guarantee` says what holds for every valid object, and `directorOnlyCheck` what the API server
    * cannot check.
    */
   readonly rules: readonly {
     readonly name: string;
     readonly guarantee: string;
-    readonly beyondApiServer?: string;
+    readonly directorOnlyCheck?: string;
   }[];
 }
 

@@ -46,7 +46,11 @@ export function makeStandIn(
   const spec = fieldsOf(writtenObject['spec']);
   if (kind === 'Ingress') return lastGood === undefined ? closeIngress(metadata, writtenObject) : undefined;
   if (kind !== 'HTTPRoute' && kind !== 'GRPCRoute')
-    return closeTargets(typeAndMetadata, spec, lastGood?.kind === 'BackendTLSPolicy' ? lastGood : undefined);
+    return closeTlsPolicyTargets(
+      typeAndMetadata,
+      spec,
+      lastGood?.kind === 'BackendTLSPolicy' ? lastGood : undefined,
+    );
   const validRulesRoute =
     lastGood === undefined && !isDuplicate ? keepValidRules(kind, writtenObject, spec) : undefined;
   return validRulesRoute ?? closeGuardedRules(kind, typeAndMetadata, spec, hasSourceRanges(writtenObject));
@@ -131,7 +135,7 @@ function joinRules(routes: readonly Resource[]): Resource | undefined {
  * Returns a stand-in for a BackendTLSPolicy. It has no CA certificates, so its targets get no requests. Targets that
  * the last good version covers are left out.
  */
-function closeTargets(
+function closeTlsPolicyTargets(
   typeAndMetadata: Fields,
   spec: Fields,
   lastGood: BackendTlsPolicyResource | undefined,

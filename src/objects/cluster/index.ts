@@ -91,7 +91,7 @@ export {
   type HttpRouteRuleRecord,
   type CanaryPath,
   type IngressOrigin,
-  type WrittenPath,
+  type IngressPathRecord,
 } from './gateway-api/http-route.ts';
 export {
   parseIngress,
@@ -121,7 +121,7 @@ export {
   type PodResources,
 } from './core/pod-resources.ts';
 export { parseQuantity } from './core/quantity.ts';
-export { parserOf, type ResourceOf } from './own-kinds.ts';
+export { ownKindParser, type ResourceOf } from './own-kinds.ts';
 export { fieldsOf, listOf, textOf } from './read-fields.ts';
 export {
   mayRefer,
@@ -171,7 +171,7 @@ export {
   type ServicePort,
   type ServiceRecord,
 } from './core/service.ts';
-export { assignedAnnotation, isRestored, type AddressHint } from './core/address-hints.ts';
+export { assignedAnnotation, isRestoredFromBackup, type AddressHint } from './core/address-hints.ts';
 export { parseServicePorts, type ServicePortsRecord } from './core/service-ports.ts';
 export {
   gatewayAnnotation,

@@ -12,14 +12,14 @@ import {
 } from '#kube';
 import type { ClusterConnection } from './connection.ts';
 
-export interface WatchKindOptions<T, I extends string> extends ListOptions {
+export interface WatchKindOptions<T, IndexName extends string> extends ListOptions {
   readonly connection: Pick<ClusterConnection, 'client' | 'clock' | 'timers' | 'random'>;
   readonly type: ResourceType;
   /** Converts an object to the record that the store keeps. Records should be small, since there may be many. */
   readonly parse: (object: KubeObject) => T;
   /** Returns a stand-in for an object that `parse` rejects, if the store has no earlier version of it. */
   readonly substitute?: (object: KubeObject) => T | undefined;
-  readonly indexes?: Readonly<Record<I, IndexFunction<T>>>;
+  readonly indexes?: Readonly<Record<IndexName, IndexFunction<T>>>;
   readonly logger: Logger;
   readonly onHealth?: (health: ReflectorHealth) => void;
   /** The API server may lack this kind, or get it later. @default false */
@@ -36,10 +36,10 @@ export interface WatchKindOptions<T, I extends string> extends ListOptions {
 }
 
 /** The watched objects of one kind. Store listeners get every change, and `health` says how stale it may be. */
-export interface WatchedKind<T, I extends string = never> {
+export interface WatchedKind<T, IndexName extends string = never> {
   /** The type in the API version that the API server serves, which writes must use. */
   readonly type: ResourceType;
-  readonly store: ReadableStore<T, I>;
+  readonly store: ReadableStore<T, IndexName>;
   readonly health: ReflectorHealth;
   readonly isOptional: boolean;
   /** Whether the API server currently lacks this kind. Anything in the store is then stale. */
@@ -59,15 +59,17 @@ export interface WatchedKind<T, I extends string = never> {
 const absentAfterMs = 60_000;
 
 /** Creates a store and the reflector that keeps it in sync with the API server. Call `start` to begin. */
-export function watchKind<T, I extends string = never>(options: WatchKindOptions<T, I>): WatchedKind<T, I> {
+export function watchKind<T, IndexName extends string = never>(
+  options: WatchKindOptions<T, IndexName>,
+): WatchedKind<T, IndexName> {
   const { connection, type, parse, indexes, logger, onHealth, expectsEntries, isOptional = false } = options;
   const { namespace, labelSelector, fieldSelector } = options;
   const { client, clock, timers, random } = connection;
-  const store = new Store<T, I>({
+  const store = new Store<T, IndexName>({
     ...(indexes === undefined ? {} : { indexes }),
     onListenerError: (error) => logger.error('a listener failed', { kind: type.kind, error }),
   });
-  const reflector = new Reflector<T, I>({
+  const reflector = new Reflector<T, IndexName>({
     client,
     type,
     parse,

@@ -1,5 +1,5 @@
 import { formatCount } from '#base';
-import { maxListed } from './limits.ts';
+import { maxListedProblems } from './limits.ts';
 
 /** A note reports something that is skipped on purpose. */
 export type Severity = 'error' | 'warning' | 'note';
@@ -20,7 +20,7 @@ export class CappedProblemList<Problem> {
   add(severity: Severity, file: string, describe: () => Problem): void {
     const total = this.#counts.get(severity) ?? 0;
     const inFile = this.#counts.get(`${severity} ${file}`) ?? 0;
-    if (total >= maxListed.total || inFile >= maxListed.perFile) {
+    if (total >= maxListedProblems.total || inFile >= maxListedProblems.perFile) {
       this.omitted[severity]++;
       return;
     }

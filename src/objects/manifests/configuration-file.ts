@@ -1,7 +1,7 @@
 import { parseDirectorConfiguration, type DirectorConfiguration } from '#api';
 import { LvsError } from '#base';
 import { parseAsKubectl } from './kubectl-conversions.ts';
-import { maxListed } from './limits.ts';
+import { maxListedProblems } from './limits.ts';
 import { isConfiguration } from './manifest-entry.ts';
 import { formatPosition, positionInDocument, type DocumentText } from './position.ts';
 import { nameOfInput, readInput } from './read-file.ts';
@@ -18,10 +18,11 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
   const input = readInput(path);
   if (!input.ok) throw reject(file, [`${formatPosition({ file, ...input })}: ${input.message}`]);
   const wholeFile = { text: input.text, firstLine: 1, firstColumn: 1 };
-  const rejectAt = (piece: DocumentText, problems: readonly SettingError[]): LvsError => {
+  const rejectAt = (documentText: DocumentText, problems: readonly SettingError[]): LvsError => {
     const lines = new CappedProblemList<string>();
     for (const { offset, message } of problems) {
-      const getPosition = () => positionInDocument(piece, typeof offset === 'number' ? offset : offset());
+      const getPosition = () =>
+        positionInDocument(documentText, typeof offset === 'number' ? offset : offset());
       lines.add('error', file, () => `${formatPosition({ file, ...getPosition() })}: ${message}`);
     }
     return reject(file, [...lines.listed, ...formatOmitted(lines.omitted)]);
@@ -31,9 +32,9 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
   // it.
   const candidates =
     splitDocuments(wholeFile.text)?.filter(({ text }) => text.includes('DirectorConfiguration')) ?? [];
-  const documents = (candidates.length === 0 ? [wholeFile] : candidates.slice(0, maxListed.total)).flatMap(
-    (piece) => parseYaml(piece.text).map((document, index) => ({ ...document, piece, index })),
-  );
+  const documents = (
+    candidates.length === 0 ? [wholeFile] : candidates.slice(0, maxListedProblems.total)
+  ).flatMap((piece) => parseYaml(piece.text).map((document, index) => ({ ...document, piece, index })));
   for (const { piece, problem } of documents) if (problem !== undefined) throw rejectAt(piece, [problem]);
   const [document, ...others] =
     documents.length === 1 ? documents : documents.filter(({ value }) => isConfiguration(value));
@@ -48,7 +49,7 @@ export function readDirectorConfiguration(path: string): DirectorConfiguration {
   const { piece, index, value, warnings, ambiguous: ambiguousScalars } = document;
   // In manifests, a duplicate key or an unknown tag is tolerated, as kubectl does. kubectl never reads a configuration,
   // so here they are errors.
-  const mistakes = warnings.filter(({ isMistake }) => isMistake);
+  const mistakes = warnings.filter(({ isInvalidYaml }) => isInvalidYaml);
   if (mistakes.length > 0) throw rejectAt(piece, mistakes);
   // `parseAsKubectl` also accepts the scalars that kubectl would convert, such as `yes` for true.
   const { result } = parseAsKubectl(value, ambiguousScalars, parseDirectorConfiguration);

@@ -11,7 +11,7 @@ export interface TextFailure {
 
 export interface DecodeOptions {
   /** Whether text that is not UTF-8 is read as Latin-1. The files of other programs have comments in any encoding. */
-  readonly acceptsAnyBytes?: boolean;
+  readonly fallsBackToLatin1?: boolean;
   /** Whether bytes that are not UTF-8 become U+FFFD, as they do for kubectl. */
   readonly replacesInvalidBytes?: boolean;
 }
@@ -56,10 +56,10 @@ function toLineFeeds(end: string): string {
   return end === '\r\r' ? '\n\n' : '\n';
 }
 
-function decodeUtf8(bytes: Buffer, { acceptsAnyBytes, replacesInvalidBytes }: DecodeOptions): Decoded {
+function decodeUtf8(bytes: Buffer, { fallsBackToLatin1, replacesInvalidBytes }: DecodeOptions): Decoded {
   const text = bytes.toString('utf8');
   if (replacesInvalidBytes === true || isUtf8(bytes)) return { ok: true, text };
-  if (acceptsAnyBytes === true) return { ok: true, text: bytes.toString('latin1') };
+  if (fallsBackToLatin1 === true) return { ok: true, text: bytes.toString('latin1') };
   // Finds the first invalid byte: decoding has replaced it by U+FFFD, so the re-encoded text differs there. The offset
   // is a little too high if the invalid bytes begin like the encoding of U+FFFD.
   const offset = Buffer.from(text).findIndex((byte, index) => byte !== bytes[index]);

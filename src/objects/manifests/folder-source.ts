@@ -24,7 +24,7 @@ export interface FolderSourceOptions {
   /**
    * How many objects may vanish at once before their removal is held, which means postponed until a second read
    * confirms it.
-   * @default the limits defined in `base`
+   * @default the limits in `base/mass-removal.ts`
    */
   readonly removalLimits?: RemovalLimits;
   readonly clock: Clock;
@@ -40,7 +40,7 @@ export interface FolderState extends ManifestReport {
   /**
    * The invalid routes, Ingresses and BackendTLSPolicies as they were written. The L7 switch makes their requests fail.
    */
-  readonly rejected: ManifestReading['rejected'];
+  readonly standInSources: ManifestReading['standInSources'];
   /** Why the folder itself cannot be read. */
   readonly error: LvsError | undefined;
   /** The number of missing objects that are kept until a second read confirms their removal. */
@@ -116,17 +116,18 @@ export class FolderSource {
       reading === undefined
         ? previousObjects
         : this.#holdMassRemoval(previousObjects, keepLastGood(previousObjects, reading), requestedMs);
-    const { problems, notices, omitted, configurations } = reading ?? new ProblemList().finish();
+    // `notices` are the warnings and notes, and `omittedCounts` counts the problems that are not listed.
+    const { problems, notices, omittedCounts, configurations } = reading ?? new ProblemList().finish();
     this.#state = {
       objects,
       brokenObjects: reading?.brokenObjects ?? previousState?.brokenObjects ?? new Map(),
-      rejected:
+      standInSources:
         reading === undefined
-          ? (previousState?.rejected ?? [])
-          : keepRejected(previousState?.rejected ?? [], reading),
+          ? (previousState?.standInSources ?? [])
+          : keepRejected(previousState?.standInSources ?? [], reading),
       problems,
       notices,
-      omitted,
+      omittedCounts,
       configurations,
       error,
       heldRemovals: this.#heldRemoval?.keys.size ?? 0,

@@ -2,7 +2,7 @@ import { formatFieldPath, type FieldPath, type FieldProblem } from '#api';
 import { isRecord, type Reason } from '#base';
 import type { AmbiguousScalar } from './yaml-value.ts';
 
-type Result = { readonly ok: true } | { readonly ok: false; readonly problems: readonly FieldProblem[] };
+type ParseResult = { readonly ok: true } | { readonly ok: false; readonly problems: readonly FieldProblem[] };
 
 /** One correction can uncover the next, because rules are checked only once the structure is valid. */
 const maxRounds = 3;
@@ -15,7 +15,7 @@ const maxRounds = 3;
  * of the object
  * @returns the result, and the ambiguous scalars that were left as they are
  */
-export function parseAsKubectl<Parsed extends Result>(
+export function parseAsKubectl<Parsed extends ParseResult>(
   value: unknown,
   ambiguous: readonly AmbiguousScalar[],
   parse: (value: unknown) => Parsed,
@@ -24,7 +24,7 @@ export function parseAsKubectl<Parsed extends Result>(
   if (result.ok) return { result, ambiguous };
   const remainingScalars = new Map(ambiguous.map((scalar) => [formatFieldPath(scalar.path), scalar]));
   for (let round = 0; round < maxRounds; round++) {
-    const current: Result = result;
+    const current: ParseResult = result;
     if (
       current.ok ||
       current.problems.filter((problem) => convert(value, problem, remainingScalars)).length === 0

@@ -2,11 +2,13 @@ import { formatObjectRef, readStandInRef } from '#api';
 import type { ManifestObject, ManifestReading, RejectedObject } from './reading.ts';
 
 /**
- * Returns what the director should serve after a read: all valid objects, and the last good version of those that are
- * present but unreadable. A path is incomplete if its objects may be unknown, for example because it is unreadable or
- * partly saved. An object is kept from `last` if the reading lists it as broken, if its file (or a folder above it) is
- * incomplete, or if its file is gone while another one is incomplete, because the object may have moved there. All
- * other missing objects were removed by a user.
+ * Returns what the director should serve after a read: all valid objects, and the last good version of those that
+ * cannot be read now. A path is incomplete if its objects may be unknown, for example because it is unreadable or
+ * partly saved.
+ *
+ * An object is kept from `last` in three cases. The reading lists it as broken. Or its file, or a folder above it, is
+ * incomplete. Or its file is gone while another path is incomplete, because the object may have moved there. All other
+ * missing objects were removed by a user.
  * @param last the result of the previous read, keyed by `formatObjectRef`
  */
 export function keepLastGood(
@@ -15,10 +17,10 @@ export function keepLastGood(
 ): ReadonlyMap<string, ManifestObject> {
   if (reading.isComplete) return reading.objects;
   const { objects, brokenObjects } = reading;
-  const isUnknown = unknownFilesOf(reading);
+  const hasUnknownObjects = createUnknownFileTest(reading);
   const keptObjects = new Map(objects);
   for (const [key, object] of last) {
-    if (!keptObjects.has(key) && (brokenObjects.has(key) || isUnknown(object.file)))
+    if (!keptObjects.has(key) && (brokenObjects.has(key) || hasUnknownObjects(object.file)))
       keptObjects.set(key, object);
   }
   return keptObjects;
@@ -33,18 +35,18 @@ export function keepRejected(
   last: readonly RejectedObject[],
   reading: ManifestReading,
 ): readonly RejectedObject[] {
-  if (reading.isComplete) return reading.rejected;
-  const isUnknown = unknownFilesOf(reading);
+  if (reading.isComplete) return reading.standInSources;
+  const hasUnknownObjects = createUnknownFileTest(reading);
   const keyOf = ({ value }: RejectedObject) => {
     const ref = readStandInRef(value);
     return ref === undefined ? '' : formatObjectRef(ref);
   };
-  const rejectedKeys = new Set(reading.rejected.map(keyOf));
+  const rejectedKeys = new Set(reading.standInSources.map(keyOf));
   const isMissingNow = (rejected: RejectedObject) =>
     !rejectedKeys.has(keyOf(rejected)) && !reading.objects.has(keyOf(rejected));
   return [
-    ...reading.rejected,
-    ...last.filter((rejected) => isUnknown(rejected.file) && isMissingNow(rejected)),
+    ...reading.standInSources,
+    ...last.filter((rejected) => hasUnknownObjects(rejected.file) && isMissingNow(rejected)),
   ];
 }
 
@@ -52,7 +54,7 @@ export function keepRejected(
  * Returns a test for files whose objects are unknown now: the file is incomplete, or it is gone while another path is
  * incomplete.
  */
-function unknownFilesOf({ files, incompletePaths }: ManifestReading): (file: string) => boolean {
+function createUnknownFileTest({ files, incompletePaths }: ManifestReading): (file: string) => boolean {
   const presentFiles = new Set(files);
   return (file) =>
     incompletePaths.some((path) => file === path || file.startsWith(`${path}/`)) ||

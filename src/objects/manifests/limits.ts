@@ -8,7 +8,7 @@ const mebibyte = 1024 * 1024;
 export const maxFolderDepth = 16;
 export const maxFiles = 20_000;
 /** Directory entries of any kind. A symbolic link to `/` leads to millions, each costing a system call. */
-export const maxNames = 100_000;
+export const maxDirectoryEntries = 100_000;
 
 /** 10,000 services fit, even as `kubectl get -o yaml` prints them. */
 export const maxFileBytes = 64 * mebibyte;
@@ -36,4 +36,4 @@ export const maxListEntries = 10_000;
 export const maxAliasValues = { perCharacter: 50, total: 2_000_000 };
 
 /** How many problems of one severity are listed. The others are counted. */
-export const maxListed = { perFile: 20, total: 100 };
+export const maxListedProblems = { perFile: 20, total: 100 };

@@ -33,15 +33,15 @@ interface ParseCacheEntry {
   readonly value: unknown;
 }
 
-const sources = new WeakMap<Resource, { readonly text: string; readonly value: unknown }>();
+const unsavedDocuments = new WeakMap<Resource, { readonly text: string; readonly value: unknown }>();
 
 /**
  * Returns the digest and plain data of an object's document, to be saved as a `YamlParseCache`, and forgets them to
  * save memory. Returns undefined if they were already taken, or if the document also contains other objects.
  */
 export function takeParseCacheEntry(resource: Resource): ParseCacheEntry | undefined {
-  const source = sources.get(resource);
-  sources.delete(resource);
+  const source = unsavedDocuments.get(resource);
+  unsavedDocuments.delete(resource);
   return source && { digest: digestOf(source.text), value: source.value };
 }
 
@@ -86,13 +86,13 @@ function parseDocument(text: string): ManifestDocument {
   const documents = parseYaml(text);
   for (const [
     documentIndex,
-    { value, problem, ambiguous, warnings: documentWarnings },
+    { value, problem, ambiguous: ambiguousScalars, warnings: documentWarnings },
   ] of documents.entries()) {
     if (problem !== undefined) {
       yamlProblems.push({ ...problem, ref: readObjectRef(value) });
       continue;
     }
-    const documentEntries = parseEntries(value, ambiguous, { documentIndex, prefix: [] });
+    const documentEntries = parseEntries(value, ambiguousScalars, { documentIndex, prefix: [] });
     append(entries, documentEntries);
     // A document that holds only objects of other programs (`foreign`) gets no warnings.
     if (documentEntries.every(({ foreign }) => foreign !== undefined)) continue;
@@ -125,7 +125,7 @@ export function isUnreadable({ yamlProblems, entries }: ManifestDocument): boole
 function rememberSource(text: string, value: unknown, entries: readonly ManifestEntry[]): void {
   const [firstEntry, ...others] = entries;
   if (firstEntry?.resource === undefined || others.length > 0 || firstEntry.prefix.length > 0) return;
-  sources.set(firstEntry.resource, { text, value });
+  unsavedDocuments.set(firstEntry.resource, { text, value });
 }
 
 /** Offset of the field at `path` of an entry. */

@@ -20,7 +20,7 @@ import {
 } from '#api';
 import { formatNumber, isRecord } from '#base';
 import { parseAsKubectl } from './kubectl-conversions.ts';
-import { maxListed, maxListEntries } from './limits.ts';
+import { maxListedProblems, maxListEntries } from './limits.ts';
 import type { AmbiguousScalar, YamlError } from './yaml-value.ts';
 
 /**
@@ -38,7 +38,10 @@ export interface ManifestEntry {
    */
   readonly key?: string | undefined;
   readonly resource?: Resource;
-  /** A rejected object as it was written, if it needs a stand-in: a generated object that makes its requests fail. */
+  /**
+   * A rejected object as it was written. It is kept only if the object needs a stand-in, which is a generated object
+   * that makes the requests for the rejected one fail.
+   */
   readonly rejected?: unknown;
   readonly foreign?: ForeignObject;
   readonly configuration?: DirectorConfiguration | 'rejected';
@@ -84,7 +87,7 @@ function parseEntry(
       ? { ...location, configuration: result.value, problems: noProblems }
       : { ...location, configuration: 'rejected', ...limitProblems(result.problems) };
   }
-  const { result: parsed, ambiguous } = parseAsKubectl(value, ambiguousScalars, parseBounded);
+  const { result: parsed, ambiguous } = parseAsKubectl(value, ambiguousScalars, parseWithListLimit);
   const result = rejectInternalKinds(parsed);
   if (result.ok) {
     const ref = objectRefOf(result.resource);
@@ -108,7 +111,7 @@ function parseEntry(
 }
 
 /** Rejects a very long list or mapping at once, because the schema would first describe the mistake of each entry. */
-function parseBounded(value: unknown): ResourceResult {
+function parseWithListLimit(value: unknown): ResourceResult {
   const path = isRecord(value) ? findLongList({ spec: value['spec'] }) : undefined;
   if (path === undefined) return parseResource(value);
   const message = `${formatFieldPath(path)} has more than ${formatNumber(maxListEntries)} entries, which no field may have; divide it among several objects`;
@@ -144,7 +147,7 @@ function limitProblems(
       .get(parentOf(missing))
       ?.some((other) => nearestWord(nameOf(other), [nameOf(missing)]) !== undefined) === true;
   const problems = allProblems.filter((problem) => problem.reason !== 'MissingField' || !isMisspelt(problem));
-  const listed = problems.slice(0, maxListed.perFile);
+  const listed = problems.slice(0, maxListedProblems.perFile);
   return { problems: listed, moreProblems: problems.length - listed.length };
 }
 

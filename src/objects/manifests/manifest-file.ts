@@ -100,24 +100,24 @@ function load(
     return reject(
       path === nameOfInput('-') ? 'is empty' : 'the file is empty; delete it to remove its objects',
     );
-  const pieces = splitDocuments(fileText.text);
-  if (pieces === undefined)
+  const documentTexts = splitDocuments(fileText.text);
+  if (documentTexts === undefined)
     return reject(
       `holds more than ${formatNumber(maxFileDocuments)} documents; divide it into several files`,
     );
   return {
     path,
     characters: fileText.text.length,
-    documentCount: pieces.length,
-    parse: (parseCache) => ({ ...fileFields, ...parsePieces(pieces, previous, parseCache) }),
+    documentCount: documentTexts.length,
+    parse: (parseCache) => ({ ...fileFields, ...parseDocumentTexts(documentTexts, previous, parseCache) }),
   };
 }
 
 const noDocuments: ManifestFile['documents'] = [];
 const noKeys: ManifestFile['keys'] = new Set();
 
-function parsePieces(
-  pieces: readonly DocumentText[],
+function parseDocumentTexts(
+  documentTexts: readonly DocumentText[],
   previous: ManifestFile | undefined,
   parseCache: YamlParseCache | undefined,
 ): Pick<ManifestFile, 'documents' | 'keys' | 'failure'> {
@@ -126,15 +126,19 @@ function parsePieces(
     const old = previousDocuments[index];
     return old?.document.text === text && old.firstLine === firstLine && old.firstColumn === firstColumn;
   };
-  if (previous !== undefined && pieces.length === previousDocuments.length && pieces.every(isSame))
+  if (
+    previous !== undefined &&
+    documentTexts.length === previousDocuments.length &&
+    documentTexts.every(isSame)
+  )
     return { documents: previousDocuments, keys: previous.keys, failure: undefined };
   const previousByText = new Map(previousDocuments.map(({ document }) => [document.text, document]));
   const documents: LocatedDocument[] = [];
   const unreadable = { documents: 0, characters: 0 };
   let failure: ManifestFile['failure'];
-  for (const { text, firstLine, firstColumn } of pieces) {
+  for (const { text, firstLine, firstColumn } of documentTexts) {
     if (unreadable.documents > maxUnreadable.documents || unreadable.characters > maxUnreadable.characters) {
-      const rest = formatCount(pieces.length - documents.length, 'more document');
+      const rest = formatCount(documentTexts.length - documents.length, 'more document');
       failure = {
         message: `too much above is unreadable, so reading stops here, before ${rest}`,
         line: firstLine,

@@ -113,12 +113,12 @@ class CachingFolderReader {
   #loadParseCache: (() => YamlParseCache) | undefined;
   #files: ReadonlyMap<string, ManifestFile> = new Map();
   /**
-   * The object keys of each file when it last was not changing, by path. The entry of a removed file stays for
-   * `quietMs`.
+   * By path, the keys of the objects that each file had when it was last known to be completely saved. The entry of a
+   * removed file stays for `quietMs`.
    */
   readonly #stableKeys = new Map<string, ReadonlySet<string>>();
   #vanishedAtMs = new Map<string, number>();
-  #changingPaths: readonly string[] = [];
+  #partlySavedPaths: readonly string[] = [];
   /**
    * The files of the last scan that are symbolic or hard links. Undefined if that scan had problems, which forces a
    * full scan.
@@ -132,7 +132,7 @@ class CachingFolderReader {
   }
 
   get changingPaths(): readonly string[] {
-    return this.#changingPaths;
+    return this.#partlySavedPaths;
   }
 
   read(folder: string): ManifestReading {
@@ -204,7 +204,7 @@ class CachingFolderReader {
     },
   ): ManifestReading {
     const { files, reread, unreadable, skipped, nowMs } = scanResult;
-    const changingPaths = nowMs === undefined ? [] : this.#findChanging(reread, nowMs);
+    const changingPaths = nowMs === undefined ? [] : this.#findPartlySaved(reread, nowMs);
     const input = { files, unreadable, skipped, changingPaths };
     const last = this.#last;
     const reading =
@@ -219,7 +219,7 @@ class CachingFolderReader {
    * Returns the paths that may be partly saved: files that have lost objects, or have vanished, within `quietMs`.
    * @param files the files that were read now, which include all that were still changing
    */
-  #findChanging(files: readonly ManifestFile[], nowMs: number): readonly string[] {
+  #findPartlySaved(files: readonly ManifestFile[], nowMs: number): readonly string[] {
     const changing: string[] = [];
     const vanishedAtMs = new Map<string, number>();
     for (const { path, keys, scanned } of files) {
@@ -240,7 +240,7 @@ class CachingFolderReader {
       }
     }
     this.#vanishedAtMs = vanishedAtMs;
-    this.#changingPaths = changing;
+    this.#partlySavedPaths = changing;
     return changing;
   }
 }
@@ -262,8 +262,8 @@ export function readManifestPaths(paths: readonly string[]): ManifestReading {
   );
   const folders = [...scans.values()].filter((scan) => scan !== undefined);
   const unreadable = folders.flatMap(({ problems }) => problems);
-  // A folder has exceeded the limits of a scan. A director serves the files that it has found, but checking only those
-  // would take long and prove nothing.
+  // If a folder exceeds the limits of a scan, only that problem is returned. A director serves the files that it has
+  // found, but checking only those would take long and prove nothing.
   if (folders.some(({ isTruncated }) => isTruncated))
     return combineFiles({ files: [], unreadable, skipped: [], changingPaths: [] });
   const loaders = new Map<string, () => LoadedFile>();

@@ -22,7 +22,7 @@ export interface ManifestReport {
   /** The warnings and notes. */
   readonly notices: readonly ManifestProblem[];
   /** The number of further problems of each severity, which are not listed. */
-  readonly omitted: SeverityCounts;
+  readonly omittedCounts: SeverityCounts;
   /** The valid DirectorConfigurations among the manifests. */
   readonly configurations: readonly {
     readonly position: SourcePosition;
@@ -60,8 +60,8 @@ export class WrittenObject {
   }
 
   /**
-   * Whether the entry is certainly not one of our resources: an object of another program, a DirectorConfiguration or a
-   * kustomization, which need not state its kind.
+   * Whether the entry is certainly not one of our resources: an object of another program (`foreign`), a
+   * DirectorConfiguration or a kustomization, which need not state its kind.
    */
   get isNonResource(): boolean {
     const { foreign, configuration, ref, problems } = this.entry;
@@ -178,7 +178,7 @@ export class ProblemList {
     return {
       problems: listed.filter(({ severity }) => severity === 'error'),
       notices: listed.filter(({ severity }) => severity !== 'error'),
-      omitted: this.#list.omitted,
+      omittedCounts: this.#list.omitted,
       configurations: this.#configurations,
       ...(this.#services.length > 0 && { services: this.#services }),
     };

@@ -27,7 +27,7 @@ export function readInput(path: string, options: DecodeOptions = {}): FileText {
       closeSync(fd);
     }
   } catch (error) {
-    return reject(describeFileError(error));
+    return failureOf(describeFileError(error));
   }
 }
 
@@ -36,21 +36,21 @@ export function readTextFile(path: string, options: DecodeOptions = {}): FileTex
   try {
     // Checked before it is opened, because opening a device can have effects.
     const problem = problemOf(statSync(path, { bigint: true }));
-    return problem === undefined ? readOpened(path, options) : reject(problem);
+    return problem === undefined ? openAndRead(path, options) : failureOf(problem);
   } catch (error) {
-    return reject(describeFileError(error));
+    return failureOf(describeFileError(error));
   }
 }
 
 /**
  * Reads without blocking: the path may have been replaced by now, and some regular files in /proc and /sys never end.
  */
-function readOpened(path: string, options: DecodeOptions): FileText {
+function openAndRead(path: string, options: DecodeOptions): FileText {
   const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
   try {
     const stats = fstatSync(fd, { bigint: true });
     const problem = problemOf(stats);
-    return problem === undefined ? readToEnd(fd, path, options, stats) : reject(problem);
+    return problem === undefined ? readToEnd(fd, path, options, stats) : failureOf(problem);
   } finally {
     closeSync(fd);
   }
@@ -63,8 +63,8 @@ function readToEnd(
   stats = fstatSync(fd, { bigint: true }),
 ): FileText {
   const expected = Math.min(Number(stats.size), maxFileBytes);
-  const bytes = readWithinLimit(fd, expected, stats.isFile() ? readSync : readWaiting);
-  if (bytes === undefined) return reject(tooLargeMessage);
+  const bytes = readWithinLimit(fd, expected, stats.isFile() ? readSync : readWithRetry);
+  if (bytes === undefined) return failureOf(tooLargeMessage);
   const decoded = decodeText(bytes, options);
   return decoded.ok ? { ...decoded, file: describeFile(path, stats) } : decoded;
 }
@@ -73,7 +73,7 @@ function readToEnd(
  * Reads, and retries after EAGAIN, because the program that shares a pipe or terminal with us may have made it
  * non-blocking.
  */
-function readWaiting(fd: number, buffer: Uint8Array): number {
+function readWithRetry(fd: number, buffer: Uint8Array): number {
   for (;;) {
     try {
       return readSync(fd, buffer);
@@ -96,7 +96,7 @@ function problemOf(stats: BigIntStats): string | undefined {
 function readWithinLimit(
   fd: number,
   expectedBytes: number,
-  read: typeof readWaiting,
+  read: typeof readWithRetry,
 ): Uint8Array | undefined {
   // Some kernel files reject reads of other sizes, so the buffer is a multiple of 4096 bytes.
   let buffer = Buffer.allocUnsafe(Math.ceil((expectedBytes + 1) / 4096) * 4096);
@@ -109,6 +109,6 @@ function readWithinLimit(
   }
 }
 
-function reject(message: string): TextFailure {
+function failureOf(message: string): TextFailure {
   return { ok: false, message, line: 1, column: 1 };
 }

@@ -48,10 +48,10 @@ export interface ManifestReading extends ManifestReport {
   readonly files: readonly string[];
   /** Valid and unique objects, by `formatObjectRef`. */
   readonly objects: ReadonlyMap<string, ManifestObject>;
-  /** Rejected objects, keyed by `formatObjectRef`. They are in a file, but cannot be used. */
+  /** The rejected objects of all kinds, keyed by `formatObjectRef`. They are in a file, but cannot be used. */
   readonly brokenObjects: ReadonlyMap<string, ObjectRef>;
   /** The rejected objects of the kinds that get a stand-in, as they were written. */
-  readonly rejected: readonly RejectedObject[];
+  readonly standInSources: readonly RejectedObject[];
   /**
    * Files and folders with possibly unknown objects: unreadable, not YAML, without a readable name, or partly saved.
    * Objects that were read there before do not count as removed; see `keepLastGood`.
@@ -64,7 +64,7 @@ export interface ManifestReading extends ManifestReport {
 type ListOf<Kind extends Resource['kind']> = readonly Extract<Resource, { kind: Kind }>[];
 
 export interface GroupedResources {
-  /** The rejected VirtualServices, as `namespace/name`. */
+  /** The rejected VirtualServices, as `namespace/name`. Here, "unreadable" means rejected. */
   readonly unreadableVirtualServices: readonly string[];
   readonly unreadableNamespaces: readonly string[];
   readonly virtualServices: ListOf<'VirtualService'>;
@@ -216,12 +216,18 @@ function replaceFiles(
   if (edits.size < writtenObjects.length) return undefined;
   const isInPlace =
     files.length === lastInput.files.length &&
-    added.every((file, index) => file.path === removed[index]?.path && holdsSameNames(file, removed[index]));
+    added.every(
+      (file, index) => file.path === removed[index]?.path && hasSameObjectKeys(file, removed[index]),
+    );
   if (isInPlace) return { ...reading, objects: withEdits(reading.objects, edits) };
-  // An object for another program is an error if it is a policy that targets one of our objects. So if there may be
-  // such objects, a new or removed name needs `combineAll`.
-  const { notices, omitted } = reading;
-  if (omitted.warning + omitted.note > 0 || notices.some(({ reason }) => reason === 'ForeignKind'))
+  // Objects of other programs' kinds only get the notice `ForeignKind`, but a policy among them is an error if it
+  // targets one of our objects. So a new or removed name needs `combineAll` if there is such a notice, or if the size
+  // limit has omitted notices.
+  const { notices, omittedCounts } = reading;
+  if (
+    omittedCounts.warning + omittedCounts.note > 0 ||
+    notices.some(({ reason }) => reason === 'ForeignKind')
+  )
     return undefined;
   const objects = listObjects(files, (key) => edits.get(key) ?? reading.objects.get(key));
   return objects && { ...reading, objects, files: files.map(({ path }) => path) };
@@ -256,7 +262,7 @@ function compareFiles(
   return { removed: removed.concat(before.slice(next)), added };
 }
 
-function holdsSameNames(a: ManifestFile, b: ManifestFile): boolean {
+function hasSameObjectKeys(a: ManifestFile, b: ManifestFile): boolean {
   return isSameList([...a.keys], [...b.keys]);
 }
 
@@ -298,7 +304,7 @@ function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput)
   } = classifyObjects(files, findings);
   const objects = new Map<string, ManifestObject>();
   const brokenObjects = new Map<string, ObjectRef>();
-  const rejected = objectsWithoutKey.flatMap((object) => toRejectedObjects(object, false));
+  const standInSources = objectsWithoutKey.flatMap((object) => toRejectedObjects(object, false));
   for (const [key, copies] of objectsByKey) {
     const [first, ...duplicates] = copies;
     const ref = first?.entry.ref;
@@ -308,7 +314,7 @@ function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput)
     else {
       brokenObjects.set(key, ref);
       append(
-        rejected,
+        standInSources,
         copies.flatMap((copy) => toRejectedObjects(copy, duplicates.length > 0)),
       );
       for (const copy of duplicates) findings.addDuplicate(first, copy);
@@ -330,7 +336,7 @@ function combineAll({ files, unreadable, skipped, changingPaths }: ReadingInput)
     files: files.map(({ path }) => path),
     objects,
     brokenObjects,
-    rejected,
+    standInSources,
     incompletePaths: [...incompletePaths].sort(),
     isComplete: incompletePaths.size === 0 && brokenObjects.size === 0,
   };

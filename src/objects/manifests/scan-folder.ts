@@ -1,7 +1,7 @@
 import { lstatSync, readdirSync, realpathSync, statSync, type BigIntStats } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { compareText } from '#base';
-import { maxFiles, maxFolderDepth, maxNames } from './limits.ts';
+import { maxFiles, maxFolderDepth, maxDirectoryEntries } from './limits.ts';
 import { NetworkMounts } from './network-mounts.ts';
 
 /** The scan yields after this many directory entries, which take a millisecond or two. */
@@ -103,15 +103,15 @@ export function* scanFolderInParts(
       if (next.depth === 0) throw error;
       if (!isGone(next.path)) scan.problems.push({ path: next.path, message: describeFileError(error) });
     }
-    if (scan.entryCount <= maxNames && scan.files.length <= maxFiles) continue;
-    const message = `leads to more than ${maxFiles} files or ${maxNames} names; the rest is not read`;
+    if (scan.entryCount <= maxDirectoryEntries && scan.files.length <= maxFiles) continue;
+    const message = `leads to more than ${maxFiles} files or ${maxDirectoryEntries} names; the rest is not read`;
     scan.problems.push({ path: next.path, message });
     break;
   }
   // By code point and not by locale, so that the order is the same on every host.
   scan.files.sort((a, b) => compareText(a.path, b.path));
   scan.skipped.sort((a, b) => compareText(a.path, b.path));
-  const isTruncated = scan.entryCount > maxNames || scan.files.length > maxFiles;
+  const isTruncated = scan.entryCount > maxDirectoryEntries || scan.files.length > maxFiles;
   return { ...scan, isTruncated, isOnNetwork: folderMount !== undefined };
 }
 
@@ -169,7 +169,7 @@ function* enterFolder(
   const entries = readdirSync(folder, { withFileTypes: true });
   scan.folders.push({ path: folder, identity });
   for (const entry of entries) {
-    if (++scan.entryCount > maxNames || scan.files.length > maxFiles) return;
+    if (++scan.entryCount > maxDirectoryEntries || scan.files.length > maxFiles) return;
     if (scan.entryCount % entriesPerChunk === 0) yield;
     const { name } = entry;
     const path = join(folder, name);

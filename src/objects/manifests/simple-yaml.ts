@@ -13,7 +13,10 @@ const maxDepth = 32;
 /** YAML limits a key to 1,024 characters. */
 const maxKeyLength = 512;
 
-/** Tabs, carriage returns, control characters, other spaces and most characters beyond the alphabets. */
+/**
+ * Matches tabs, carriage returns, control characters, non-ASCII spaces and most non-alphabetic scripts. Text with one
+ * of them is left to the library.
+ */
 const unusualCharacter = /[^\n -~\u00a1-\u167f\u2010-\u2027]/;
 const documentMarker = /---(?: +(?:#.*)?)?\n/y;
 const quoted = /"[^"\\\n]*"|'[^'\n]*'/y;
@@ -148,7 +151,7 @@ class SimpleParser {
     return list;
   }
 
-  /** Passes an opening bracket or a comma. @returns whether an entry follows, and not the closing bracket */
+  /** Consumes an opening bracket or a comma. @returns whether an entry follows, and not the closing bracket */
   #startEntry(closing: string): boolean {
     this.#offset++;
     this.#skipInBrackets();
@@ -157,7 +160,7 @@ class SimpleParser {
     return false;
   }
 
-  /** Passes what follows an entry. @returns whether another entry follows */
+  /** Consumes the comma or closing bracket after an entry. @returns whether another entry follows */
   #endEntry(closing: string): boolean {
     this.#skipInBrackets();
     if (this.#next === ',') return this.#startEntry(closing);
@@ -166,7 +169,7 @@ class SimpleParser {
     return false;
   }
 
-  /** Passes a key and its colon. As in JSON, a quoted key in brackets needs no space after them. */
+  /** Consumes a key and its colon. As in JSON, a quoted key in brackets needs no space after the colon. */
   #key(isInBrackets = false): string | undefined {
     const isQuoted = this.#next === '"' || this.#next === "'";
     const source = this.#take(isQuoted ? quoted : plainKey);

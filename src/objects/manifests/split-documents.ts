@@ -43,12 +43,15 @@ function* split(text: string): Generator<Piece> {
  */
 function* splitAtMarkers(text: string): Generator<Piece> {
   let start = 0;
-  const cut = (end: number) => ({ text: text.slice(start, end).replace(/^---#/, '--- #'), offset: start });
+  const pieceUpTo = (end: number) => ({
+    text: text.slice(start, end).replace(/^---#/, '--- #'),
+    offset: start,
+  });
   for (const { index } of /^%[A-Z]/m.test(text) ? [] : text.matchAll(/\n---(?![^\s#])/g)) {
-    yield cut(index + 1);
+    yield pieceUpTo(index + 1);
     start = index + 1;
   }
-  yield cut(text.length);
+  yield pieceUpTo(text.length);
 }
 
 /** Splits JSON objects that follow each other, as jq and cat write them. */
@@ -104,8 +107,8 @@ function splitList(piece: Piece): readonly Piece[] {
 }
 
 /**
- * Whether a List is cut off, so that its text ends among the items. kubectl prints the kind and the closing brackets
- * after them.
+ * Whether the text of a List ends among its items. kubectl prints the kind and the closing brackets after the items, so
+ * a List that is cut off lacks them.
  */
 function isCutOff(text: string, textWithoutItems: string): boolean {
   if (!text.startsWith(textWithoutItems)) return false;
@@ -147,7 +150,7 @@ function findBlockItems(text: string): Items | undefined {
   const first = key.index + key[0].length;
   const items: Piece[] = [];
   let [start, end, indent] = [-1, text.length, -1];
-  const cut = (at: number) =>
+  const endItemAt = (at: number) =>
     start >= 0 && items.push({ text: text.slice(start, at).replace('-', ' '), offset: start });
   const lines = /\n( *)(-(?=\s)|[^\s#])/g;
   lines.lastIndex = first;
@@ -158,10 +161,10 @@ function findBlockItems(text: string): Items | undefined {
       end = index + 1;
       break;
     }
-    cut(index + 1);
+    endItemAt(index + 1);
     start = index + 1;
   }
-  cut(end);
+  endItemAt(end);
   return items.length === 0
     ? undefined
     : { items, textWithoutItems: `${text.slice(0, first)}\n${text.slice(end)}` };

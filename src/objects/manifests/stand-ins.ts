@@ -8,12 +8,12 @@ import type { ManifestObject, RejectedObject } from './reading.ts';
  */
 export function withStandIns({
   objects,
-  rejected,
+  standInSources,
 }: {
   readonly objects: ReadonlyMap<string, ManifestObject>;
-  readonly rejected: readonly RejectedObject[];
+  readonly standInSources: readonly RejectedObject[];
 }): readonly { readonly resource: Resource }[] {
-  const standIns = rejected.flatMap(({ value, isDuplicate }) => {
+  const standIns = standInSources.flatMap(({ value, isDuplicate }) => {
     const ref = readStandInRef(value);
     const lastGood = ref && objects.get(formatObjectRef(ref))?.resource;
     return makeStandIn(value, { lastGood, isDuplicate }) ?? [];

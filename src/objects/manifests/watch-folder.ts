@@ -65,7 +65,7 @@ class FolderWatcher implements FolderWatch {
   /** Whether the last scan had problems. Paths behind a problem have no watch. */
   #hasProblems = false;
   #pollRate = fastPoll;
-  #pending: Set<string> | 'all' = new Set();
+  #pendingChanges: Set<string> | 'all' = new Set();
   #pollTimer: NodeJS.Timeout;
   #debounceTimer: NodeJS.Timeout | undefined;
   #maxBurstTimer: NodeJS.Timeout | undefined;
@@ -100,9 +100,9 @@ class FolderWatcher implements FolderWatch {
 
   /** @param path undefined: anything may have changed */
   #onEvent(path: string | undefined): void {
-    if (path === undefined || this.#pending === 'all' || this.#pending.size >= maxPathsPerBurst)
-      this.#pending = 'all';
-    else this.#pending.add(path);
+    if (path === undefined || this.#pendingChanges === 'all' || this.#pendingChanges.size >= maxPathsPerBurst)
+      this.#pendingChanges = 'all';
+    else this.#pendingChanges.add(path);
     clearTimeout(this.#debounceTimer);
     this.#debounceTimer = setTimeout(() => this.#endBurst(), quietMs);
     this.#maxBurstTimer ??= setTimeout(() => this.#endBurst(), maxBurstMs);
@@ -112,8 +112,8 @@ class FolderWatcher implements FolderWatch {
     clearTimeout(this.#debounceTimer);
     clearTimeout(this.#maxBurstTimer);
     this.#maxBurstTimer = undefined;
-    const pending = this.#pending;
-    this.#pending = new Set();
+    const pending = this.#pendingChanges;
+    this.#pendingChanges = new Set();
     if (pending !== 'all' && !this.#hasProblems && ![...pending].some((path) => this.#mayBeFolder(path))) {
       const files = new Set([...pending].filter(isManifestPath));
       if (files.size > 0) this.#notify(files);

@@ -27,7 +27,7 @@ export function readYamlDocuments(text: string): PlainDocuments {
   for (const piece of pieces) {
     const lineAt = (offset: number): number => positionOfOffset(piece.text, offset, piece.firstLine).line;
     for (const [index, { value, problem, warnings }] of parseYaml(piece.text).entries()) {
-      const mistake = problem ?? warnings.find(({ isMistake }) => isMistake === true);
+      const mistake = problem ?? warnings.find(({ isInvalidYaml }) => isInvalidYaml === true);
       if (mistake !== undefined) return { ok: false, line: lineAt(mistake.offset), message: mistake.message };
       documents.push({ value, lineOf: (path) => lineAt(locateInYaml(piece.text, index, path)) });
     }

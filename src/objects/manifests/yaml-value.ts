@@ -8,7 +8,7 @@ export interface YamlError {
   readonly offset: number;
   readonly message: string;
   /** Set on a warning if the text is not valid YAML although kubectl accepts it, as with a duplicate key. */
-  readonly isMistake?: boolean;
+  readonly isInvalidYaml?: boolean;
 }
 
 /** A plain scalar that kubectl, which reads YAML 1.1, takes for another value than YAML 1.2 does. */
@@ -58,9 +58,9 @@ class Converter {
   readonly #path: (string | number)[] = [];
   readonly #anchors = new Map<string, Node>();
   /** An anchor can be set again, so each alias keeps what it meant at its own place. */
-  readonly #targets = new Map<Node, Node>();
+  readonly #aliasTargets = new Map<Node, Node>();
   /** The offsets of the aliases that are being expanded, outermost first. */
-  readonly #aliases: number[] = [];
+  readonly #expandingAliases: number[] = [];
   #aliasValuesLeft: number;
 
   constructor(aliasValues: number) {
@@ -73,7 +73,7 @@ class Converter {
     if (this.#path.length > maxNesting) throw new YamlFailure(offsetOf(node), nestingMessage);
     // Expanded aliases have a budget of values, which bounds the "billion laughs" attack. Each 32 characters of a
     // scalar count as one more value.
-    if (this.#aliases.length > 0)
+    if (this.#expandingAliases.length > 0)
       this.#countAliasValues(isScalar(node) ? 1 + ((node.source?.length ?? 0) >> 5) : 1);
     else if (node.anchor !== undefined) this.#anchors.set(node.anchor, node);
     if (isScalar(node)) return this.#convertScalar(node);
@@ -91,21 +91,25 @@ class Converter {
 
   #expand(alias: Node, name: string): unknown {
     const offset = offsetOf(alias);
-    const target = this.#targets.get(alias) ?? this.#anchors.get(name);
+    const target = this.#aliasTargets.get(alias) ?? this.#anchors.get(name);
     if (target === undefined)
       throw new YamlFailure(offset, `the alias *${name} has no anchor &${name} before it in this document`);
-    if (this.#aliases.includes(offset)) throw new YamlFailure(offset, `the alias *${name} contains itself`);
-    this.#targets.set(alias, target);
-    this.#aliases.push(offset);
+    if (this.#expandingAliases.includes(offset))
+      throw new YamlFailure(offset, `the alias *${name} contains itself`);
+    this.#aliasTargets.set(alias, target);
+    this.#expandingAliases.push(offset);
     const value = this.convert(target);
-    this.#aliases.pop();
+    this.#expandingAliases.pop();
     return value;
   }
 
   #countAliasValues(values: number): void {
     this.#aliasValuesLeft -= values;
     if (this.#aliasValuesLeft < 0)
-      throw new YamlFailure(this.#aliases[0] ?? 0, 'its aliases expand too far; write the values out');
+      throw new YamlFailure(
+        this.#expandingAliases[0] ?? 0,
+        'its aliases expand too far; write the values out',
+      );
   }
 
   #convertScalar(node: Scalar): unknown {
@@ -168,7 +172,7 @@ class Converter {
       throw new YamlFailure(offsetOf(key), `${name} is written twice; put a line --- between two objects`);
     const offset = offsetOf(key);
     const message = `the key ${name} is written twice in one mapping; keep one of them`;
-    this.warnings.set(offset, { offset, message, isMistake: true });
+    this.warnings.set(offset, { offset, message, isInvalidYaml: true });
   }
 
   #warn(node: unknown, message: string): void {

@@ -110,13 +110,13 @@ function findStep(node: Node | null | undefined, step: string | number): Located
 function composeDocuments(text: string): readonly Document[] {
   checkSize(text);
   const strict = compose(text, new Lexer());
-  if (strict.every(isFlawless) || text.length > maxObjectTokens) return strict;
+  if (strict.every(hasNoErrors) || text.length > maxObjectTokens) return strict;
   // The strict result has the better message for a bracket or quote that was left open.
   const lenient = compose(text, createLenientLexer());
-  return lenient.every(isFlawless) ? lenient : strict;
+  return lenient.every(hasNoErrors) ? lenient : strict;
 }
 
-function isFlawless({ errors }: Document): boolean {
+function hasNoErrors({ errors }: Document): boolean {
   return errors.length === 0;
 }
 
@@ -232,7 +232,7 @@ function readDocument(document: Document, text: string): YamlDocument {
     const { value, warnings, ambiguous } = convertDocument(document);
     const libraryWarnings = document.warnings
       .filter(({ code }) => code !== 'BAD_INDENT')
-      .map((warning) => ({ ...describeError(warning, text), isMistake: true }));
+      .map((warning) => ({ ...describeError(warning, text), isInvalidYaml: true }));
     return { value, warnings: [...libraryWarnings, ...warnings], ambiguous, problem };
   } catch (failure) {
     return unreadableDocument(problem ?? describeFailure(failure));
@@ -247,7 +247,7 @@ function unreadableDocument(problem: YamlError): YamlDocument {
  * Common causes of syntax errors, each with the pattern that it leaves in a line. The parser describes them only in
  * terms of its grammar.
  */
-const causes = [
+const syntaxErrorCauses = [
   {
     sign: /\u00a0/,
     message: 'this line has a no-break space, as text copied from a web page does; type a plain one',
@@ -264,7 +264,7 @@ const causes = [
 function describeError(error: YAMLError, text: string): YamlError {
   const offset = error.pos[0];
   const line = text.slice(text.lastIndexOf('\n', offset) + 1, offset + 200).split('\n', 1)[0] ?? '';
-  const cause = causes.find(({ sign }) => line.search(sign) >= 0);
+  const cause = syntaxErrorCauses.find(({ sign }) => line.search(sign) >= 0);
   if (cause !== undefined) return { offset, message: cause.message };
   const word = text.slice(offset, offset + 64).split(/\s/, 1)[0] ?? '';
   const messages: Partial<Record<typeof error.code, string>> = {

@@ -25,6 +25,8 @@ export function isDueToMissingCertificate(
   const isOfClosedPort = ({ object }: ReportedProblem): boolean =>
     closedPorts.some(([port]) => object?.name.endsWith(`-${port}.switches`));
   if (problem.reason === 'ConnectionRefused') return isOfClosedPort(problem);
+  // `NoneUp` means that no server of the service passes its health check. `PortDown` means that no server of one port
+  // works.
   if ((problem.reason !== 'NoneUp' && problem.reason !== 'PortDown') || closedPorts.length === 0)
     return false;
   return siblings.filter(({ object }) => object?.name.endsWith('.switches')).every(isOfClosedPort);

@@ -33,7 +33,7 @@ export interface ConnectionList {
   readonly gaps: readonly MissingData[];
 }
 
-interface Search {
+interface SearchParameters {
   /** A CIDR. */
   readonly client?: string | undefined;
   readonly namespace?: string | undefined;
@@ -43,14 +43,14 @@ interface Search {
 }
 
 /** What a user asks for. */
-export interface ConnectionFilter extends Search {
+export interface ConnectionFilter extends SearchParameters {
   readonly service?: ObjectRef | undefined;
   /** An address, with or without a port, or the name of a pod. */
   readonly server?: string | undefined;
 }
 
 /** A `ConnectionFilter` with its names resolved to VirtualServices and addresses, as a director needs it. */
-export interface ConnectionQuery extends Search {
+export interface ConnectionQuery extends SearchParameters {
   readonly virtualServices?: readonly string[] | undefined;
   readonly servers?: readonly string[] | undefined;
 }

@@ -3,7 +3,7 @@ import type { DirectorOverview } from './overview.ts';
 /**
  * Returns the VRRP role with the reason for its priority, such as "Backup: drained", or undefined if either is missing.
  */
-export function formatRank({
+export function formatRoleWithReason({
   role,
   rankReason,
 }: Pick<DirectorOverview, 'role' | 'rankReason'>): string | undefined {

@@ -35,7 +35,7 @@ export type {
 } from './overview.ts';
 export { isDueToMissingCertificate } from './closed-ports.ts';
 export { finishOverview } from './finish-overview.ts';
-export { findService, isAttachedKind, isMeantToServe, isRouteKind } from './objects.ts';
+export { findService, isGatewayAttachmentKind, isMeantToServe, isRouteKind } from './objects.ts';
 export { pollOverview } from './poll-overview.ts';
 export { formatPrintableJson, printable, printableLines } from './printable.ts';
 export {
@@ -46,7 +46,7 @@ export {
   type ListenerResponses,
 } from './responses.ts';
 export { compareStates, sumRealServers, sumTraffic, type SummedRealServer } from './sums.ts';
-export { formatRank } from './describe-director.ts';
+export { formatRoleWithReason } from './describe-director.ts';
 export { describeForwarding, describeServingProof } from './describe-service.ts';
 export { ipOf, withStats } from './with-stats.ts';
 export {

@@ -17,7 +17,7 @@ export function isRouteKind(kind = ''): boolean {
 }
 
 /** Whether objects of this kind attach to a Gateway, which may have another owner. */
-export function isAttachedKind(kind = ''): boolean {
+export function isGatewayAttachmentKind(kind = ''): boolean {
   return isRouteKind(kind) || kind === 'ListenerSet';
 }
 

@@ -7,7 +7,8 @@ import type { Problem, Reason } from '#base';
 
 export interface Overview {
   /**
-   * Versions 1 and 2 both have this shape. On a host, version 1 of the output of `status` is the status file instead.
+   * Versions 1 and 2 both have this shape. The exception is `status` on a host: for version 1, it prints the director's
+   * status file instead of an overview.
    */
   readonly schemaVersion: 1 | 2;
   /** `name` is the host name, or the context of the kubeconfig. With `namespace`, only its services were read. */
@@ -144,8 +145,8 @@ export interface ServiceOverview extends ExplainedState {
   readonly listeners?: readonly ListenerOverview[] | undefined;
   readonly routes?: readonly RouteOverview[] | undefined;
   /**
-   * Set if `counts` includes pods of the L7 switch. With `Only`, it has no others. With `Some`, it also has the pods of
-   * TCP and UDP routes.
+   * Set if the servers in `counts` include pods of the L7 switch. `Only`: all of them are such pods. `Some`: the others
+   * are the pods of TCP and UDP routes.
    */
   readonly countsSwitches?: 'Only' | 'Some' | undefined;
   /** The sum over all L7 switches that sent live figures. */

@@ -1,6 +1,6 @@
 import type { ExplainedState, RealServerOverview, State, Traffic } from './overview.ts';
 
-const figures = [
+const trafficFields = [
   'activeConnections',
   'inactiveConnections',
   'connectionsTotal',
@@ -18,7 +18,7 @@ export function sumTraffic(parts: readonly (Traffic | undefined)[]): Traffic | u
     inactiveConnections: 0,
   };
   for (const part of knownParts)
-    for (const name of figures) if (part[name] !== undefined) sum[name] = (sum[name] ?? 0) + part[name];
+    for (const name of trafficFields) if (part[name] !== undefined) sum[name] = (sum[name] ?? 0) + part[name];
   return sum;
 }
 

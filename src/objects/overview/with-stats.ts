@@ -19,7 +19,7 @@ import { compareStates, sumTraffic } from './sums.ts';
 export function withStats(statusOverview: Overview, allStats: readonly DirectorStats[]): Overview {
   const overview = {
     ...statusOverview,
-    services: [...statusOverview.services, ...listDeleted(statusOverview, allStats)],
+    services: [...statusOverview.services, ...listDeletedServices(statusOverview, allStats)],
   };
   const owners = new Map(
     overview.services.flatMap(({ object, virtualServices }) =>
@@ -71,7 +71,7 @@ export function withStats(statusOverview: Overview, allStats: readonly DirectorS
 }
 
 /** Returns the deleted VirtualServices that still drain. Only directors know them. */
-function listDeleted(
+function listDeletedServices(
   { services, source }: Overview,
   allStats: readonly DirectorStats[],
 ): readonly ServiceOverview[] {
@@ -92,7 +92,7 @@ function listDeleted(
 
 /**
  * Worsens the state of a service by problems that its status does not show yet, because a status lags behind the
- * directors. As in the controller, the worst director that gets clients decides.
+ * directors. As in the controller, the state follows the worst of the directors that get clients.
  * @param newProblems the problems of the service that only directors report
  */
 function withNewProblems(service: ServiceOverview, newProblems: readonly ReportedProblem[]): ServiceOverview {
@@ -173,7 +173,10 @@ function joinParts(parts: readonly ServiceOnDirector[]): readonly ServiceOnDirec
   }));
 }
 
-/** Reasons of a director for a server's state or weight, whose cause only the controller knows. */
+/**
+ * The reasons that a director gives for a server's state or weight without knowing their cause. The controller knows
+ * it, so its reason replaces these.
+ */
 const vagueReasons: ReadonlySet<string> = new Set(['Drained', 'Removed', 'FromLoad']);
 
 /**

@@ -8,7 +8,7 @@ import {
   parseEndpointSlice,
   nodeType,
   parseNode,
-  parserOf,
+  ownKindParser,
   parseServicePorts,
   podIndexes,
   podParser,
@@ -102,7 +102,7 @@ export async function openRig(
     realServers: watchKind({
       connection,
       type: realServerType,
-      parse: parserOf('RealServer'),
+      parse: ownKindParser('RealServer'),
       indexes: realServerIndexes,
       logger,
       namespace,
@@ -110,7 +110,7 @@ export async function openRig(
     realServerSlices: watchKind({
       connection,
       type: realServerSliceType,
-      parse: parserOf('RealServerSlice'),
+      parse: ownKindParser('RealServerSlice'),
       indexes: realServerSliceIndexes,
       logger,
       namespace,
@@ -127,7 +127,7 @@ export async function openRig(
     virtualServices: watchKind({
       connection,
       type: virtualServiceType,
-      parse: parserOf('VirtualService'),
+      parse: ownKindParser('VirtualService'),
       logger,
       namespace,
     }),

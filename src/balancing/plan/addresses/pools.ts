@@ -12,7 +12,7 @@ import {
 } from '#base';
 import {
   isNamespaceAdmitted,
-  listNodeAddresses,
+  listNodePoolAddresses,
   type AddressPoolResource,
   type VirtualAddressSpec,
 } from '#api';
@@ -97,7 +97,7 @@ export function compilePools(resources: readonly PoolSource[], labels: Namespace
   const sorted = resources.toSorted((a, b) => compareText(a.metadata.name, b.metadata.name));
   const list = sorted.map((resource) => compilePool(resource, labels));
   const byName = new Map(list.map((pool) => [pool.name, pool]));
-  const nodeAddresses = listNodeAddresses(sorted);
+  const nodeAddresses = listNodePoolAddresses(sorted);
   const contains = (pool: Pool, ip: IpAddress): boolean =>
     pool.addresses.has(ip) && (pool.nodePorts !== undefined || !nodeAddresses.includes(ip));
   const containsOrFloats = (pool: Pool, ip: IpAddress): boolean =>

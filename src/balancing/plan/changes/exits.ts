@@ -115,5 +115,5 @@ const stickyClientsByReason: Partial<Record<LeaveReason, ServerExit['stickyClien
  * Such a server cannot drain, and must be deleted at once.
  */
 export function refusesAtWeightZero({ scheduler }: Pick<VirtualServiceConfig, 'scheduler'>): boolean {
-  return schedulerTraits(scheduler)?.atZero === 'Refused';
+  return schedulerTraits(scheduler)?.atWeightZero === 'Refused';
 }

@@ -263,7 +263,7 @@ function withFallback(config: VirtualServiceConfig, hasQuiesced: boolean): Virtu
 }
 
 function canFallBack({ scheduler }: VirtualServiceConfig): boolean {
-  return schedulerTraits(scheduler)?.atZero === 'Fallback';
+  return schedulerTraits(scheduler)?.atWeightZero === 'Fallback';
 }
 
 function isFallbackOn(config: VirtualServiceConfig): boolean {

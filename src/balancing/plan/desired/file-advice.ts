@@ -47,9 +47,9 @@ function listAddressEntries(
       .filter(({ config, isSorry }) => config.forwarding === 'NAT' && !isSorry)
       .flatMap(({ key }) =>
         claims.map(({ vip, protocol, port }) => {
-          const server = formatAddressAndPort(key.rip, key.port || port);
-          const virtual = `${protocol} ${formatAddressAndPort(vip, port)}`;
-          return { owner, virtual, server, socket: `${protocol} ${server}` };
+          const serverLabel = formatAddressAndPort(key.rip, key.port || port);
+          const virtualService = `${protocol} ${formatAddressAndPort(vip, port)}`;
+          return { owner, virtualService, serverLabel, socket: `${protocol} ${serverLabel}` };
         }),
       ),
   );
@@ -81,8 +81,8 @@ function listPodEntries(
       if (typeof target !== 'number' && typeof target !== 'string') return [];
       return {
         owner,
-        virtual: `${virtualPort.protocol} ${formatAddressAndPort(vip, virtualPort.port)}`,
-        server: `port ${target} of the same pods`,
+        virtualService: `${virtualPort.protocol} ${formatAddressAndPort(vip, virtualPort.port)}`,
+        serverLabel: `port ${target} of the same pods`,
         socket: [namespace, formatSelector(selector), ipFamily(vip), virtualPort.protocol, target].join(' '),
       };
     }),

@@ -24,8 +24,8 @@ interface Settings {
   readonly spec: VirtualServiceSpec;
   /**
    * How the scheduler treats weights. `Overload` means that the scheduler turns to further servers once the connections
-   * of a server exceed its weight. `atZero` says what happens to a client that is hashed to a server of weight 0: it
-   * gets another server (`Skipped`), none (`Refused`), or another only with the fallback flag.
+   * of a server exceed its weight. `atWeightZero` says what happens to a client that is hashed to a server of weight 0:
+   * it gets another server (`Skipped`), none (`Refused`), or another only with the fallback flag.
    */
   readonly traits: Partial<SchedulerTraits>;
   readonly hasUdp: boolean;
@@ -121,7 +121,7 @@ export const ignoredFields = {
   noDrain: {
     path: ['drain'],
     applies: ({ spec: { drain }, traits }) =>
-      traits.atZero === 'Refused' &&
+      traits.atWeightZero === 'Refused' &&
       (drain.udpSeconds > 0 || ![0, defaultDrainSettings.timeoutMs].includes(drain.timeoutSeconds * 1000)),
     describe: (scheduler) =>
       `${scheduler} cannot skip a draining real server, so that is removed at once, with its connections. Use lblc, ` +
@@ -145,7 +145,7 @@ export const ignoredFields = {
     path: ['scheduler'],
     applies: ({ spec, traits, hasUpperThreshold }) =>
       hasUpperThreshold &&
-      traits.atZero !== 'Skipped' &&
+      traits.atWeightZero !== 'Skipped' &&
       !spec.schedulerFlags.some((flag) => flag.endsWith('-fallback')),
     describe: (scheduler) =>
       `${scheduler} refuses the clients of a real server at its upperThreshold, even if others have room. ` +

@@ -24,7 +24,7 @@ export function findDnsServers(
   objects: Pick<SwitchObjects, 'mayServe'>,
 ): { readonly endpoints: Endpoints; readonly use: DnsNameUse } {
   const { namespace } = ref;
-  const object = { kind: ref.isHost === true ? 'Host' : 'Service', namespace, name: ref.name };
+  const object = { kind: ref.isDnsName === true ? 'Host' : 'Service', namespace, name: ref.name };
   const allowed = addresses?.filter((ip) => objects.mayServe(namespace, { ip, port })) ?? [];
   const rejectedAddresses = addresses?.filter((ip) => !allowed.includes(ip)) ?? [];
   // A server with an address of each family must not count twice.

@@ -175,7 +175,9 @@ export function ingressSecretsOf(
   listener: GatewayListener,
   objects: Pick<SwitchObjects, 'routesOf' | 'labelsOf'>,
 ): ReadonlyMap<string, readonly string[]> {
-  return (listener.tls?.isForIngresses && admissionOf(gateway, listener, objects)?.secrets) ?? new Map();
+  return (
+    (listener.tls?.hasIngressCertificates && admissionOf(gateway, listener, objects)?.secrets) ?? new Map()
+  );
 }
 
 /** Each host with `ssl-passthrough` is laid out like a TLS listener of its own. */

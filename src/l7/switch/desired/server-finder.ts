@@ -210,7 +210,7 @@ class ServerFinder {
       return { isUnusable: false, line: unverifiedTls };
     // An https URL is verified as a browser would.
     const urlTls =
-      ref.isHost === true ? ({ hostname: ref.name, caCertificates: 'System' } as const) : undefined;
+      ref.isDnsName === true ? ({ hostname: ref.name, caCertificates: 'System' } as const) : undefined;
     const tls =
       policy === undefined ? urlTls : validateTlsPolicy(policy, objects.problemOfCaCertificates).tls;
     const keys = tls?.caCertificates === 'System' ? ['System'] : (tls?.caCertificates ?? []);

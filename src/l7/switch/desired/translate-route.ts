@@ -87,7 +87,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
     } = record.kind === 'supported'
       ? record
       : // An unsupported rule keeps its matches in `closed`, without backends, so that their requests fail.
-        { rule: record.closed, backendRefs: [], authRefs: [], canary: undefined };
+        { rule: record.failingRule, backendRefs: [], authRefs: [], canary: undefined };
     if (rule === undefined) return [];
     const backends = findBackends({ kind, namespace, backendRefs }, objects);
     const authServers = findBackends({ kind, namespace, backendRefs: authRefs }, objects).map((backend) =>

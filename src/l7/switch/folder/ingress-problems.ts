@@ -41,10 +41,10 @@ export function findIngressProblems(
       .flatMap((backend) =>
         checkBackend(backend, objects).map((problem) => ({
           ...problem,
-          // `isShared` is false for the server of an `auth-url` that its IngressClass does not share, and unset for an
+          // `isSharedAuthService` is false for the server of an `auth-url` that its IngressClass does not share, and unset for an
           // ordinary backend. `isOfLogin` marks the problems of such a server, which are reported at the annotations of
           // the Ingress.
-          isOfLogin: backend.ref.isShared === false,
+          isOfLogin: backend.ref.isSharedAuthService === false,
         })),
       );
     const secretProblems = secrets.flatMap((secret) => {

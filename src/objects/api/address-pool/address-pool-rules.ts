@@ -22,7 +22,7 @@ const reversedRangeMessage = 'is before the first port of its range';
 
 /**
  * Validation rules that the AddressPool schema cannot express. Paths are relative to the object. Each rule has its
- * `guarantee` for the API reference, and the same check in CEL for the API server. `beyondApiServer` says what CEL
+ * `guarantee` for the API reference, and the same check in CEL for the API server. `directorOnlyCheck` says what CEL
  * cannot check.
  */
 export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
@@ -38,7 +38,7 @@ export const addressPoolRules: readonly ResourceRule<AddressPoolSpec>[] = [
       ]),
     ],
     cel: [],
-    beyondApiServer: duplicateSpellingNote,
+    directorOnlyCheck: duplicateSpellingNote,
   },
   {
     name: 'DuplicateNamespace',

@@ -193,7 +193,9 @@ export function isNamespaceAdmitted(
 }
 
 /** Returns the addresses of the pools with `announce.node`. */
-export function listNodeAddresses(pools: Iterable<Pick<AddressPoolResource, 'spec'>>): readonly IpAddress[] {
+export function listNodePoolAddresses(
+  pools: Iterable<Pick<AddressPoolResource, 'spec'>>,
+): readonly IpAddress[] {
   return [...pools].flatMap(({ spec }) =>
     spec.announce?.node ? spec.addresses.map(({ first }) => first) : [],
   );

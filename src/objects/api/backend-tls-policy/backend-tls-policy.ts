@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { gatewayApiVersion } from '../gateway/gateway.ts';
 import { preciseHostName } from '../gateway/host-names.ts';
-import { backendKindFields, groupMismatchIssue, isGroupOfKind } from '../http-route/http-route.ts';
+import { backendKindFields, groupMismatchIssue, isGroupMatchingKind } from '../http-route/http-route.ts';
 import { choice, fields, label, list, objectName } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
@@ -38,7 +38,7 @@ const validationSchema = fields({
 
 export const backendTlsPolicySpecSchema = fields(
   {
-    targetRefs: list(targetSchema.refine(isGroupOfKind, groupMismatchIssue), 1, maxTargetRefs),
+    targetRefs: list(targetSchema.refine(isGroupMatchingKind, groupMismatchIssue), 1, maxTargetRefs),
     validation: validationSchema,
   },
   { options: 'is not a field here: the L7 switch has no TLS options' },

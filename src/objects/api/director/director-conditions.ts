@@ -7,7 +7,7 @@ interface ConditionRow {
    * The status that the condition has on a healthy director. If any status can be healthy, it lists the reasons that
    * report a fault.
    */
-  readonly health: 'True' | 'False' | { readonly faultReasons: readonly string[] };
+  readonly healthyWhen: 'True' | 'False' | { readonly faultReasons: readonly string[] };
   /** Set for a deprecated name. */
   readonly aliasOf?: string;
 }
@@ -19,68 +19,71 @@ interface ConditionRow {
 export const directorConditions = {
   Ready: {
     meaning: 'the kernel matches the desired state, and the director accepts new connections',
-    health: 'True',
+    healthyWhen: 'True',
   },
   Drained: {
     meaning: 'all connections have ended. Present only during maintenance',
-    health: { faultReasons: [] },
+    healthyWhen: { faultReasons: [] },
   },
   Owner: {
     meaning: 'this director is the VRRP master and holds the shared VIPs. Present only with failover',
-    health: { faultReasons: ['NoElection', 'TwoOwners', 'GatewayInUse', 'NoAdverts'] },
+    healthyWhen: { faultReasons: ['NoElection', 'TwoOwners', 'GatewayInUse', 'NoAdverts'] },
   },
   BGPEstablished: {
     meaning: 'all BGP sessions are established. Present only with BGPPeers',
-    health: 'True',
+    healthyWhen: 'True',
   },
-  ManifestsRead: { meaning: 'the manifests were read. Present only without a cluster', health: 'True' },
-  ApiServerReachable: { meaning: 'the director watches every kind that it needs', health: 'True' },
-  Programmed: { meaning: 'the kernel has all services and real servers as configured', health: 'True' },
-  AddressesBound: { meaning: 'the VIPs are on their interfaces and announced', health: 'True' },
-  PacketRulesApplied: { meaning: 'the iptables rules are in the kernel', health: 'True' },
-  SysctlsApplied: { meaning: 'the kernel settings have the values that the services need', health: 'True' },
-  LedgerWritten: { meaning: 'the state file is on disk', health: 'True' },
+  ManifestsRead: { meaning: 'the manifests were read. Present only without a cluster', healthyWhen: 'True' },
+  ApiServerReachable: { meaning: 'the director watches every kind that it needs', healthyWhen: 'True' },
+  Programmed: { meaning: 'the kernel has all services and real servers as configured', healthyWhen: 'True' },
+  AddressesBound: { meaning: 'the VIPs are on their interfaces and announced', healthyWhen: 'True' },
+  PacketRulesApplied: { meaning: 'the iptables rules are in the kernel', healthyWhen: 'True' },
+  SysctlsApplied: {
+    meaning: 'the kernel settings have the values that the services need',
+    healthyWhen: 'True',
+  },
+  LedgerWritten: { meaning: 'the state file is on disk', healthyWhen: 'True' },
   ConflictingWriter: {
     meaning: 'another program modifies entries that this director manages',
-    health: 'False',
+    healthyWhen: 'False',
   },
   ForeignHands: {
     meaning: 'deprecated alias of ConflictingWriter',
-    health: 'False',
+    healthyWhen: 'False',
     aliasOf: 'ConflictingWriter',
   },
   DirectorIsolated: {
     meaning: 'most real servers fell silent at once, so the director assumes that it has lost its network',
-    health: 'False',
+    healthyWhen: 'False',
   },
-  ChecksRunning: { meaning: 'health checks run on schedule', health: 'True' },
+  ChecksRunning: { meaning: 'health checks run on schedule', healthyWhen: 'True' },
   ClientsServed: {
     meaning:
       'clients that arrive are served. Present only while the director sees that they are not, or cannot observe them',
-    health: 'True',
+    healthyWhen: 'True',
   },
   CapacityAvailable: {
     meaning:
       "conntrack, SNAT's source ports and the IPVS hash table have room. Present only while one of them is short",
-    health: 'True',
+    healthyWhen: 'True',
   },
 } as const satisfies Record<string, ConditionRow>;
 
 export type DirectorConditionType = keyof typeof directorConditions;
 
-const rows: ReadonlyMap<string, ConditionRow> = new Map(Object.entries(directorConditions));
+const conditionsByType: ReadonlyMap<string, ConditionRow> = new Map(Object.entries(directorConditions));
 
 /**
  * Looks up a condition type. An unknown type, which a later release may write, counts as healthy when it is True, as
  * most do.
  */
 export function directorConditionOf(type: string): Omit<ConditionRow, 'meaning'> {
-  return rows.get(type) ?? { health: 'True' };
+  return conditionsByType.get(type) ?? { healthyWhen: 'True' };
 }
 
 /**
- * Whether the condition reports two VRRP masters. That is an error although each is ready, because they take each
- * other's clients.
+ * Whether the condition reports two VRRP masters. That is an error even if both directors are ready, because they take
+ * each other's clients.
  */
 export function isSplitBrain({ type, reason }: Pick<Condition, 'type' | 'reason'>): boolean {
   return type === 'Owner' && reason === 'TwoOwners';
@@ -105,7 +108,7 @@ export function isFaultCondition({
   status,
   reason,
 }: Pick<Condition, 'type' | 'status' | 'reason'>): boolean {
-  const { health, aliasOf } = directorConditionOf(type);
+  const { healthyWhen, aliasOf } = directorConditionOf(type);
   if (aliasOf !== undefined) return false;
-  return typeof health === 'string' ? status !== health : health.faultReasons.includes(reason);
+  return typeof healthyWhen === 'string' ? status !== healthyWhen : healthyWhen.faultReasons.includes(reason);
 }

@@ -3,7 +3,7 @@ import type * as z from 'zod';
 import { fields, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 
-const file = text('an absolute path', /^\/./, 4096).optional();
+const optionalPath = text('an absolute path', /^\/./, 4096).optional();
 
 export const prometheusSettingsSchema = fields({
   url: text(
@@ -11,13 +11,15 @@ export const prometheusSettingsSchema = fields({
     /^https?:\/\/[^\s@?#]+$/,
     2048,
   ).describe('Base URL of Prometheus. It may have a path.'),
-  tokenFile: file.describe('File with a bearer token, read for each query. Requires https.'),
-  caFile: file.describe(
+  tokenFile: optionalPath.describe('File with a bearer token, read for each query. Requires https.'),
+  caFile: optionalPath.describe(
     'CA certificates of Prometheus, in PEM, read for each query. Requires https. Default: those of Node.js.',
   ),
   username: text('a user name', /\S/, 256).optional().describe('User for basic authentication.'),
-  passwordFile: file.describe('File with the password of that user, read for each query. Requires https.'),
-  tenantFile: file.describe('File with the ID of a tenant, read for each query.'),
+  passwordFile: optionalPath.describe(
+    'File with the password of that user, read for each query. Requires https.',
+  ),
+  tenantFile: optionalPath.describe('File with the ID of a tenant, read for each query.'),
   tenantHeader: text('the name of a header', /\S/, 256)
     .optional()
     .describe('Header that carries that ID. Default: X-Scope-OrgID.'),

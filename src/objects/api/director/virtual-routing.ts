@@ -9,6 +9,9 @@ const argumentLines = (description: string) =>
 
 const entrySchema = fields({
   vip: ipAddress().describe('The VIP or gateway address that the entry follows.'),
+  // A VIP is bound as a single address, which gives the host no route to its subnet. With this field, the director adds
+  // that route. It also names the VIP as the source (`src`) of that route, and of the routes whose gateway is in the
+  // subnet.
   prefixLength: integer(1, 127)
     .optional()
     .describe(

@@ -2,14 +2,14 @@ import * as z from 'zod';
 import { fields, label, objectName, text } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { Metadata } from '../schema/metadata.ts';
-import { groupName, kindName, type gatewayApiVersion } from './gateway.ts';
+import { apiGroupSchema, kindSchema, type gatewayApiVersion } from './gateway.ts';
 
 export const gatewayClassSpecSchema = fields({
   controllerName: text('the name of a controller', /^\S+$/, 253),
   description: z.string({ error: () => 'must be text' }).optional(),
   parametersRef: fields({
-    group: groupName(),
-    kind: kindName(),
+    group: apiGroupSchema(),
+    kind: kindSchema(),
     namespace: label('a namespace').optional(),
     name: objectName('a name'),
   }).optional(),

@@ -20,8 +20,8 @@ export function takesIngressCertificates(options: unknown): boolean {
 
 const maxListLength = 64;
 
-export const groupName = () => text('an API group, or "" for the core group', /^[-a-z0-9.]*$/, 253);
-export const kindName = () => text('a kind', /^[A-Za-z][-A-Za-z0-9]*$/, 63);
+export const apiGroupSchema = () => text('an API group, or "" for the core group', /^[-a-z0-9.]*$/, 253);
+export const kindSchema = () => text('a kind', /^[A-Za-z][-A-Za-z0-9]*$/, 63);
 const stringMap = () =>
   z.record(z.string(), z.string({ error: () => 'must be text; put the value in quotes' }), {
     error: () => 'must be a mapping of text to text',
@@ -49,7 +49,11 @@ const listenerSchema = fields({
       from: choice(['Same', 'All', 'Selector']).default('Same'),
       selector: labelSelector().optional(),
     }).prefault({}),
-    kinds: list(fields({ group: groupName().default(gatewayApiGroup), kind: kindName() }), 0, 8).optional(),
+    kinds: list(
+      fields({ group: apiGroupSchema().default(gatewayApiGroup), kind: kindSchema() }),
+      0,
+      8,
+    ).optional(),
   }).optional(),
 });
 

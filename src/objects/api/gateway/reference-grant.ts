@@ -2,11 +2,15 @@ import type * as z from 'zod';
 import { fields, label, list, objectName } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import type { NamespacedMetadata } from '../schema/metadata.ts';
-import { groupName, kindName, type gatewayApiVersion } from './gateway.ts';
+import { apiGroupSchema, kindSchema, type gatewayApiVersion } from './gateway.ts';
 
 export const referenceGrantSpecSchema = fields({
-  from: list(fields({ group: groupName(), kind: kindName(), namespace: label('a namespace') }), 1, 16),
-  to: list(fields({ group: groupName(), kind: kindName(), name: objectName('a name').optional() }), 1, 16),
+  from: list(fields({ group: apiGroupSchema(), kind: kindSchema(), namespace: label('a namespace') }), 1, 16),
+  to: list(
+    fields({ group: apiGroupSchema(), kind: kindSchema(), name: objectName('a name').optional() }),
+    1,
+    16,
+  ),
 });
 
 /** Lets routes or Gateways in other namespaces use the backends or Secrets in the namespace of the grant. */

@@ -39,7 +39,8 @@ export function listClosedMatches(kind: RouteKind, rule: unknown, hasRanges = fa
   const isProtected = hasRanges || hasAuthFilter(rule);
   const isSupported = (match: unknown) => parseRouteRule(kind, { matches: [match] }).ok;
   const writtenMatches = [rule['matches'] ?? []].flat();
-  // An unknown field may be a misspelt `matches`, which must not close every path.
+  // A rule without matches covers all requests. But an unknown field may be a misspelt `matches`, and that typo must
+  // not close every path.
   const matchesAllRequests = 'matches' in rule || Object.keys(rule).every((field) => ruleFields.has(field));
   // The empty match `{}` covers every request.
   if (writtenMatches.length === 0) return matchesAllRequests || isProtected ? [{}] : [];
@@ -68,7 +69,11 @@ function widen(match: unknown, isSupported: (match: unknown) => boolean): unknow
                 ) ?? [],
             ),
         ]
-      : [value, { type: regexType, value: `${literalStartOf(value)}.*` }, { type: regexType, service: '.*' }];
+      : [
+          value,
+          { type: regexType, value: `${literalPrefixOf(value)}.*` },
+          { type: regexType, service: '.*' },
+        ];
     return candidates
       .filter(isSupportedValue)
       .slice(0, 1)
@@ -78,10 +83,10 @@ function widen(match: unknown, isSupported: (match: unknown) => boolean): unknow
 }
 
 /**
- * Returns a pattern for the literal text with which every path that an unsupported path match accepts begins, such as
- * `/api/` for `^/api/(a|b)`. Returns an empty string if there is no such text.
+ * Returns a pattern for the literal prefix of an unsupported path match, such as `/api/` for `^/api/(a|b)`. Every path
+ * that the match accepts begins with this prefix. Returns an empty string if there is none.
  */
-function literalStartOf(path: unknown): string {
+function literalPrefixOf(path: unknown): string {
   const value = isRecord(path) ? path['value'] : path;
   if (typeof value !== 'string') return '';
   const outsideGroups = value.replace(/\\.|\[[^\]]*\]/g, '').replace(/\([^()]*\)/g, '');

@@ -1,7 +1,7 @@
 import type * as z from 'zod';
 import { choice, fields, flag, integer, list, text } from '../schema/fields.ts';
 
-export const methods = [
+export const httpMethods = [
   'GET',
   'HEAD',
   'POST',
@@ -16,7 +16,7 @@ export const methods = [
 const maxEntries = 64;
 
 /** A list in which `*` stands for all values, so it must be the only entry. */
-function listOrAll<Item extends z.ZodType<string>>(item: Item) {
+function listOrWildcard<Item extends z.ZodType<string>>(item: Item) {
   return list(item, 0, maxEntries)
     .refine(
       (items) => items.length < 2 || items.every((entry) => entry !== '*'),
@@ -37,10 +37,10 @@ const fitsHeader = (names: readonly string[]) => names.join(', ').length <= 4096
 const tooLongMessage = 'must have at most 4096 characters in all';
 
 export const corsSchema = fields({
-  allowOrigins: listOrAll(origin),
+  allowOrigins: listOrWildcard(origin),
   allowCredentials: flag().default(false),
-  allowMethods: listOrAll(choice([...methods, '*'])),
-  allowHeaders: listOrAll(headerName).refine(fitsHeader, tooLongMessage),
+  allowMethods: listOrWildcard(choice([...httpMethods, '*'])),
+  allowHeaders: listOrWildcard(headerName).refine(fitsHeader, tooLongMessage),
   exposeHeaders: list(headerName, 0, maxEntries).refine(fitsHeader, tooLongMessage).default([]),
   maxAge: integer(1, 2 ** 31 - 1).default(5),
 });

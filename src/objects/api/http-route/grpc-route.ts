@@ -8,7 +8,7 @@ import {
   backendFields,
   checkByMatchType,
   groupMismatchIssue,
-  isGroupOfKind,
+  isGroupMatchingKind,
   headerFilterSchema,
   headerMatches,
   matchList,
@@ -75,7 +75,9 @@ export const grpcRuleSchema = ruleSchema(
 export const grpcRouteSpecSchema = fields({
   ...routeFields,
   rules: list(
-    ruleSchema(fields({ ...backendFields, filters: filters() }).refine(isGroupOfKind, groupMismatchIssue)),
+    ruleSchema(
+      fields({ ...backendFields, filters: filters() }).refine(isGroupMatchingKind, groupMismatchIssue),
+    ),
     1,
     maxRouteListLength,
   ).prefault([{}]),

@@ -5,7 +5,7 @@ import type { IngressActions, MatchPrecedence } from './ingress-rule.ts';
 import { choice, fields, integer, label, list, objectName, text, freeText } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
 import { apiGroup, type NamespacedMetadata } from '../schema/metadata.ts';
-import { corsSchema, methods, type CorsSettings } from './cors.ts';
+import { corsSchema, httpMethods, type CorsSettings } from './cors.ts';
 import { findPatternProblem } from './pattern.ts';
 
 /** The length limit of most lists. */
@@ -85,7 +85,7 @@ const matchSchema = fields({
     .prefault({}),
   headers: headerMatches(),
   queryParams: valueMatches(1024),
-  method: choice(methods).optional(),
+  method: choice(httpMethods).optional(),
 });
 
 export const countBytes = (value: string) => new TextEncoder().encode(value).length;
@@ -136,7 +136,13 @@ export const backendKindFields = {
 } as const;
 
 /** Whether the group of a backend matches its kind. */
-export function isGroupOfKind({ group, kind }: { readonly group: string; readonly kind: string }): boolean {
+export function isGroupMatchingKind({
+  group,
+  kind,
+}: {
+  readonly group: string;
+  readonly kind: string;
+}): boolean {
   return (group === apiGroup) === (kind === 'RealServer');
 }
 
@@ -158,7 +164,7 @@ export const backendFields = { ...targetFields, weight: integer(0, 1_000_000).de
 const externalAuthSchema = fields(
   {
     protocol: z.literal('HTTP', { error: () => 'must be HTTP: the L7 switch does not authorize by gRPC' }),
-    backendRef: fields(targetFields).refine(isGroupOfKind, groupMismatchIssue),
+    backendRef: fields(targetFields).refine(isGroupMatchingKind, groupMismatchIssue),
     http: fields({
       path: replacementPath().default(''),
       allowedHeaders: list(fieldName(), 0, 64).default([]),
@@ -307,7 +313,9 @@ export const routeFields = {
 export const httpRouteSpecSchema = fields({
   ...routeFields,
   rules: list(
-    ruleSchema(fields({ ...backendFields, filters: filters() }).refine(isGroupOfKind, groupMismatchIssue)),
+    ruleSchema(
+      fields({ ...backendFields, filters: filters() }).refine(isGroupMatchingKind, groupMismatchIssue),
+    ),
     1,
     maxRouteListLength,
   ).prefault([{}]),

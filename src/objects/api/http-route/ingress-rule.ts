@@ -1,6 +1,7 @@
 /**
- * Extra fields for the route rules that are translated from Ingresses, to express what an HTTPRoute cannot. No user
- * writes them. `MatchPrecedence` sets the precedence of a match among those of its host.
+ * This file has extra fields for the route rules that are translated from Ingresses, to express what an HTTPRoute
+ * cannot. No user writes them.
+ * `MatchPrecedence` sets the precedence of a match among the matches of its host.
  */
 import type { Cidr } from '#base';
 

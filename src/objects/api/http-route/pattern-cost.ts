@@ -13,18 +13,18 @@ import { anyByte, PatternError, type ByteSet, type PatternNode } from './pattern
  * A state of the automaton for a pattern. It consumes one byte of its set, or, without a set, chooses among its
  * successors.
  */
-interface Step {
+interface AutomatonState {
   readonly id: number;
   readonly set: ByteSet | undefined;
-  readonly next: Step[];
+  readonly next: AutomatonState[];
 }
 
 const maxStepsPerByte = 64;
 /**
- * The size of a pattern with its repeat counts, such as `{3}`, expanded. It keeps the pattern within PCRE2's limits on
- * code and stack.
+ * The limit for the size of a pattern with its repeat counts, such as `{3}`, expanded. It keeps the pattern within
+ * PCRE2's limits on code and stack.
  */
-const maxSteps = 1100;
+const maxStates = 1100;
 /** Bounds the proof itself, because the controller runs it for every tenant. */
 const maxVisits = 5000;
 
@@ -32,24 +32,25 @@ const maxVisits = 5000;
  * Returns the most steps that one byte of a value can cost.
  * @throws PatternError
  */
-export function measurePattern(pattern: PatternNode): number {
+export function measureBacktrackingCost(pattern: PatternNode): number {
   let totalVisits = 0;
   let maxCost = 0;
-  const pathSets = new Map<string, readonly Step[]>();
-  // Follows all choices from the given steps up to those that consume a byte, and records these as one set of paths.
-  const recordPathSet = (pendingSteps: Step[]): void => {
-    const paths: Step[] = [];
-    // The loop also visits the steps that it appends.
-    for (const step of pendingSteps) {
-      if (step.set === undefined) pendingSteps.push(...step.next);
-      else paths.push(step);
-      if (pendingSteps.length > maxStepsPerByte)
+  const pathSets = new Map<string, readonly AutomatonState[]>();
+  // Follows all choices from the given states up to those that consume a byte, and records these as one set of paths.
+  // Each visited state costs the matcher one step.
+  const recordPathSet = (pendingStates: AutomatonState[]): void => {
+    const paths: AutomatonState[] = [];
+    // The loop also visits the states that it appends.
+    for (const state of pendingStates) {
+      if (state.set === undefined) pendingStates.push(...state.next);
+      else paths.push(state);
+      if (pendingStates.length > maxStepsPerByte)
         throw new PatternError(
           `can take over ${maxStepsPerByte} steps for each byte; use fewer alternatives, or replace ".*" by a class that excludes what follows it, such as [^/]*`,
         );
     }
-    maxCost = Math.max(maxCost, pendingSteps.length);
-    totalVisits += pendingSteps.length;
+    maxCost = Math.max(maxCost, pendingStates.length);
+    totalVisits += pendingStates.length;
     if (totalVisits > maxVisits)
       throw new PatternError(
         'is too complex; replace ".*" by a class that excludes what follows it, or split it',
@@ -62,7 +63,7 @@ export function measurePattern(pattern: PatternNode): number {
       paths,
     );
   };
-  recordPathSet([linkSteps(pattern)]);
+  recordPathSet([buildAutomaton(pattern)]);
   for (const paths of pathSets.values())
     for (const bytes of partition(paths))
       recordPathSet(paths.flatMap(({ set = 0n, next }) => ((set & bytes) === 0n ? [] : next)));
@@ -70,22 +71,22 @@ export function measurePattern(pattern: PatternNode): number {
 }
 
 /** Divides all bytes into sets that the paths cannot tell apart. */
-function partition(paths: readonly Step[]): readonly ByteSet[] {
+function partition(paths: readonly AutomatonState[]): readonly ByteSet[] {
   let parts = [anyByte];
-  for (const set of new Set(paths.map((step) => step.set ?? 0n)))
+  for (const set of new Set(paths.map((state) => state.set ?? 0n)))
     parts = parts.flatMap((part) => [part & set, part & ~set]).filter((part) => part !== 0n);
   return parts;
 }
 
-/** Builds the graph of steps for a pattern, and returns its first step. */
-function linkSteps(pattern: PatternNode): Step {
+/** Builds the graph of states for a pattern, and returns its first state. */
+function buildAutomaton(pattern: PatternNode): AutomatonState {
   let count = 0;
-  const add = (next: Step[], set?: ByteSet): Step => {
-    if (++count > maxSteps) throw new PatternError('is too large; use smaller counts, or "*" and "+"');
+  const add = (next: AutomatonState[], set?: ByteSet): AutomatonState => {
+    if (++count > maxStates) throw new PatternError('is too large; use smaller counts, or "*" and "+"');
     return { id: count, set, next };
   };
   const accept = add([]);
-  const link = (node: PatternNode, next: Step): Step => {
+  const link = (node: PatternNode, next: AutomatonState): AutomatonState => {
     switch (node.kind) {
       case 'byte':
         return add([next], node.set);
@@ -106,7 +107,7 @@ function linkSteps(pattern: PatternNode): Step {
       }
     }
   };
-  const loop = (item: PatternNode, next: Step): Step => {
+  const loop = (item: PatternNode, next: AutomatonState): AutomatonState => {
     // A final `.*` always matches, so the first path that reaches it ends the search.
     if (next === accept && item.kind === 'byte' && item.set === anyByte) return add([]);
     const choice = add([next]);

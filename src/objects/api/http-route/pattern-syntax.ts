@@ -33,7 +33,7 @@ function range(first: string, last = first): ByteSet {
 }
 
 const [digits, upperCase, lowerCase] = [range('0', '9'), range('A', 'Z'), range('a', 'z')];
-const classes: Readonly<Record<string, ByteSet>> = {
+const namedClasses: Readonly<Record<string, ByteSet>> = {
   d: digits,
   w: digits | upperCase | lowerCase | range('_'),
   s: range('\t', '\n') | range('\f', '\r') | range(' '),
@@ -52,7 +52,7 @@ class PatternParser {
 
   constructor(pattern: string) {
     this.#rest = pattern;
-    this.#ignoresCase = this.#take(/^\^?\(\?i\)/) !== undefined;
+    this.#ignoresCase = this.#consume(/^\^?\(\?i\)/) !== undefined;
   }
 
   parse(): PatternNode {
@@ -68,16 +68,16 @@ class PatternParser {
       const sequence: PatternNode[] = [];
       while (/^[^|)]/.test(this.#rest)) sequence.push(this.#parseQuantifier(this.#parseAtom(depth)));
       alternatives.push(sequence);
-    } while (this.#take(/^\|/));
+    } while (this.#consume(/^\|/));
     return { kind: 'group', alternatives };
   }
 
   #parseAtom(depth: number): PatternNode {
-    const [groupOpener] = this.#take(/^\((?:\?:|\?P?<\w+>|(?!\?))/) ?? [];
+    const [groupOpener] = this.#consume(/^\((?:\?:|\?P?<\w+>|(?!\?))/) ?? [];
     if (groupOpener !== undefined) {
       const capture = groupOpener !== '(?:' && { number: ++this.#groupCount };
       const group = this.#parseAlternatives(depth + 1);
-      if (!this.#take(/^\)/)) throw new PatternError('has a "(" without ")"');
+      if (!this.#consume(/^\)/)) throw new PatternError('has a "(" without ")"');
       return { ...group, ...capture };
     }
     if (this.#rest.startsWith('('))
@@ -88,17 +88,17 @@ class PatternParser {
       throw new PatternError(
         `has a misplaced "${this.#rest[0]}"; write ".*" for any text, or escape it with "\\"`,
       );
-    if (this.#take(/^\^/)) return { kind: 'start' };
-    if (this.#take(/^\$/)) return { kind: 'end' };
-    if (this.#take(/^\./)) return { kind: 'byte', set: anyByte };
-    if (this.#take(/^\[/)) return { kind: 'byte', set: this.#parseClass() };
+    if (this.#consume(/^\^/)) return { kind: 'start' };
+    if (this.#consume(/^\$/)) return { kind: 'end' };
+    if (this.#consume(/^\./)) return { kind: 'byte', set: anyByte };
+    if (this.#consume(/^\[/)) return { kind: 'byte', set: this.#parseClass() };
     return { kind: 'byte', set: this.#parseNamedClass() ?? this.#foldCase(range(this.#parseCharacter())) };
   }
 
   #parseQuantifier(item: PatternNode): PatternNode {
     if (item.kind === 'start' || item.kind === 'end') return item;
     // A pattern must match the whole value, so a lazy quantifier changes only what groups capture.
-    const found = this.#take(/^(?:([*+?])|\{(\d+)(,(\d*))?\})(\?)?/);
+    const found = this.#consume(/^(?:([*+?])|\{(\d+)(,(\d*))?\})(\?)?/);
     if (found === undefined) return item;
     const [, sign, minText, comma, maxText, lazy] = found;
     const min = Number(minText ?? sign === '+');
@@ -108,7 +108,8 @@ class PatternParser {
       throw new PatternError(
         `has the count ${found[0]}; counts must ascend, and end between 1 and ${maxCount}`,
       );
-    // Each round of a group takes stack in PCRE2, and a long value would exhaust it and fail to match.
+    // Each repetition of a group takes stack space in PCRE2. A long value would exhaust the stack, and then fail to
+    // match.
     if (max === Infinity && item.kind !== 'byte')
       throw new PatternError(
         'repeats a group without a limit; write a count such as {0,8}, or repeat a class',
@@ -117,32 +118,32 @@ class PatternParser {
   }
 
   #parseClass(): ByteSet {
-    const isNegated = this.#take(/^\^/) !== undefined;
+    const isNegated = this.#consume(/^\^/) !== undefined;
     let set = 0n;
     do {
       if (this.#rest.startsWith('[:'))
         throw new PatternError('has a POSIX class; write ranges such as [a-z]');
       set |= this.#parseNamedClass() ?? this.#foldCase(this.#parseRange());
-    } while (!this.#take(/^\]/));
+    } while (!this.#consume(/^\]/));
     if (isNegated && set === anyByte) throw new PatternError('has a class that matches nothing');
     return isNegated ? anyByte ^ set : set;
   }
 
   #parseRange(): ByteSet {
     const first = this.#parseCharacter();
-    const last = this.#take(/^-(?!\])/) ? this.#parseCharacter() : first;
+    const last = this.#consume(/^-(?!\])/) ? this.#parseCharacter() : first;
     if (last < first) throw new PatternError(`has the range ${first}-${last}, which descends`);
     return range(first, last);
   }
 
   #parseNamedClass(): ByteSet | undefined {
-    const [, letter = ''] = this.#take(/^\\([dwsDWS])/) ?? [];
-    const set = classes[letter.toLowerCase()];
-    return set === undefined || letter in classes ? set : anyByte ^ set;
+    const [, letter = ''] = this.#consume(/^\\([dwsDWS])/) ?? [];
+    const set = namedClasses[letter.toLowerCase()];
+    return set === undefined || letter in namedClasses ? set : anyByte ^ set;
   }
 
   #parseCharacter(): string {
-    const found = this.#take(/^(?:\\x([0-7][0-9A-Fa-f])|\\([^A-Za-z0-9])|[^\\])/);
+    const found = this.#consume(/^(?:\\x([0-7][0-9A-Fa-f])|\\([^A-Za-z0-9])|[^\\])/);
     if (found === undefined)
       throw new PatternError(
         this.#rest === ''
@@ -157,7 +158,7 @@ class PatternParser {
     return this.#ignoresCase ? set | ((set & upperCase) << 32n) | ((set & lowerCase) >> 32n) : set;
   }
 
-  #take(token: RegExp): RegExpExecArray | undefined {
+  #consume(token: RegExp): RegExpExecArray | undefined {
     const found = token.exec(this.#rest) ?? undefined;
     this.#rest = this.#rest.slice(found?.[0].length ?? 0);
     return found;

@@ -1,4 +1,4 @@
-import { measurePattern } from './pattern-cost.ts';
+import { measureBacktrackingCost } from './pattern-cost.ts';
 import { anyByte, parsePattern, PatternError, type ByteSet, type PatternNode } from './pattern-syntax.ts';
 
 /** A regular expression of a route, which must match a whole value. */
@@ -56,7 +56,7 @@ function tryCompile(pattern: string): RoutePattern | PatternError {
   let result: RoutePattern | PatternError;
   try {
     const node = parsePattern(pattern);
-    const [cost, openSource] = [measurePattern(node), `^${format(node)}`];
+    const [cost, openSource] = [measureBacktrackingCost(node), `^${format(node)}`];
     result = { cost, source: openSource + endAnchor, openSource, pathPrefix: pathPrefixOf(node) };
   } catch (error) {
     if (!(error instanceof PatternError)) throw error;

@@ -55,7 +55,7 @@ const virtualPortCel = (port: string): string =>
 
 /**
  * Validation rules that the RealServer schema cannot express. Paths are relative to the object. Each rule is written
- * twice: as code (`violations`), and in CEL for the API server (`cel`). `beyondApiServer` says in the documentation
+ * twice: as code (`violations`), and in CEL for the API server (`cel`). `directorOnlyCheck` says in the documentation
  * what only a director can detect.
  */
 export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
@@ -160,7 +160,7 @@ export const realServerRules: readonly ResourceRule<RealServerSpec>[] = [
     guarantee: 'Addresses are unique.',
     violations: ({ addresses = [] }) => duplicateViolations(addresses, (ip) => ip, ['spec', 'addresses']),
     cel: [],
-    beyondApiServer: duplicateSpellingNote,
+    directorOnlyCheck: duplicateSpellingNote,
   },
   ...portNameRules(
     'is required when there are several ports: it names the virtual port that this one serves',

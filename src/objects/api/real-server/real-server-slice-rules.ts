@@ -17,7 +17,7 @@ export const realServerSliceRules: readonly ResourceRule<RealServerSliceSpec>[] 
     violations: ({ endpoints }) =>
       duplicateViolations(endpoints, ({ address }) => address, ['spec', 'endpoints'], 'address'),
     cel: [],
-    beyondApiServer: duplicateSpellingNote,
+    directorOnlyCheck: duplicateSpellingNote,
   },
   {
     name: 'OnlyWhileDraining',

@@ -1,6 +1,7 @@
 import type { CelRule } from '../schema/cel.ts';
 import type { FieldError } from '../schema/problem.ts';
 
+/** The fields that say where the real servers are. With `refuse` there are none, and connections are refused. */
 const sources = ['addresses', 'podSelector', 'serviceRef', 'refuse'] as const;
 const exactlyOneAdvice = `set exactly one of ${sources.join(', ')}`;
 

@@ -11,7 +11,8 @@ export interface ParseOptions {
   /**
    * How to treat fields that our schemas do not know; `refuse` rejects the object. Use `ignore` for objects from an API
    * server: it has already rejected or pruned what its CRDs do not define, so the remaining fields belong to a later
-   * release. Such an object may also predate a rule, so violations with `isAllowedIfStored` are ignored too.
+   * release. A stored object may also be older than a validation rule, so `ignore` also drops the violations that have
+   * `isAllowedIfStored`.
    * @default 'refuse'
    */
   readonly unknownFields?: 'refuse' | 'ignore';
@@ -81,8 +82,8 @@ function problemsOfIssue(issue: z.core.$ZodIssue, input: unknown): readonly Fiel
   const reason = input === undefined && issue.code !== 'custom' ? 'MissingField' : 'InvalidValue';
   const expected = issue.code === 'invalid_type' ? issue.expected : undefined;
   const fieldProblem = problem(path, issue.message, reason);
-  const isUnwantedText = typeof input === 'string' && (expected === 'boolean' || expected === 'number');
-  return [isUnwantedText ? { ...fieldProblem, expected } : fieldProblem];
+  const isStringOfWrongType = typeof input === 'string' && (expected === 'boolean' || expected === 'number');
+  return [isStringOfWrongType ? { ...fieldProblem, expected } : fieldProblem];
 }
 
 function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {

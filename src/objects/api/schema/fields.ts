@@ -266,14 +266,14 @@ export function ipRange() {
   );
 }
 
-function addressText<Parsed>(description: string, parse: (text: string) => Parsed, rule: string) {
+function addressText<Parsed>(description: string, parse: (text: string) => Parsed, celRule: string) {
   const error = (issue: RawIssue) => describeMismatch(description, issue);
   return z
     .string({ error })
     .max(maxAddressTextLength, { error })
     .register(z.globalRegistry, {
       [formatDescriptionKey]: description,
-      'x-kubernetes-validations': [{ rule, message: `must be ${description}` }],
+      'x-kubernetes-validations': [{ rule: celRule, message: `must be ${description}` }],
     })
     .transform((written, context): Parsed => {
       try {

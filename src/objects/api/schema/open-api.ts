@@ -156,7 +156,7 @@ function integerFormat(maximum: unknown): 'int32' | 'int64' {
  * Attaches each CEL rule to the node of the schema at the path `at`, in which `[]` stands for the items of a list.
  * Asserts that the node exists.
  */
-export function withRules(schema: OpenApiSchema, rules: readonly CelRule[]): OpenApiSchema {
+export function withCelRules(schema: OpenApiSchema, rules: readonly CelRule[]): OpenApiSchema {
   return rules.reduce((result, { at, ...validation }) => withValidation(result, at, validation), schema);
 }
 

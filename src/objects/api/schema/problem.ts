@@ -56,7 +56,7 @@ export interface ResourceRule<Spec> extends ObjectRule<Spec> {
   /** Empty if the list type (a set, or a map with keys) already enforces the rule. */
   readonly cel: readonly CelRule[];
   /** What only a director can detect, and why, in one sentence for the documentation. */
-  readonly beyondApiServer?: string;
+  readonly directorOnlyCheck?: string;
 }
 
 /** A `FieldProblem` without a reason. The caller supplies that, such as the name of a rule. */
@@ -64,7 +64,8 @@ export interface FieldError {
   readonly path: FieldPath;
   readonly message: string;
   /**
-   * Whether an earlier release accepted this violation, so that an object from the API server is still read with it.
+   * Set if an earlier release accepted objects with this violation. Such objects may still be stored in the API server,
+   * so the violation is ignored when we read from there.
    */
   readonly isAllowedIfStored?: boolean;
 }

@@ -8,7 +8,7 @@ import type { Condition } from './conditions.ts';
 /** What keeps an object from being ready. */
 export interface Blocker extends Problem {
   /** Whether only a user can remove the blocker, so that the object is Stalled at once. */
-  readonly isFinal?: boolean;
+  readonly needsUserAction?: boolean;
   readonly observedGeneration?: number | undefined;
 }
 
@@ -27,6 +27,7 @@ const podStartMs = 600_000;
 export const stallTimeouts: readonly (readonly [ms: number, reasons: readonly Reason[]])[] = [
   [0, ['Invalid', 'DirectorsInMaintenance', 'Uninstalled', 'VirtualServiceMissing']],
   [0, ['Maintenance', 'Retired', 'Withdrawn']],
+  // These reasons say why a director is missing. `Silent` means that it no longer reports object changes.
   [
     podStartMs,
     ['NoDirectors', 'DirectorAbsent', 'NotStarted', 'NotScheduled', 'NodeNotReady', 'NoPod', 'Silent'],
@@ -51,14 +52,14 @@ export function isProgressCondition({ type }: Pick<Condition, 'type'>): boolean 
  * exists. The time counts from the stored condition, so a new leader of the controllers does not begin again.
  * @param now RFC 3339
  */
-export function withProgressCondition(
+export function withReconcilingOrStalled(
   conditions: readonly Condition[],
   blocker: Blocker | undefined,
   { stored, now }: { readonly stored: readonly Condition[]; readonly now: string },
 ): readonly Condition[] {
   const others = conditions.filter((condition) => !isProgressCondition(condition));
   if (blocker === undefined) return others;
-  const { reason, message, observedGeneration, isFinal = false } = blocker;
+  const { reason, message, observedGeneration, needsUserAction = false } = blocker;
   const storedCondition = stored.find(
     (condition) =>
       isProgressCondition(condition) &&
@@ -67,7 +68,7 @@ export function withProgressCondition(
   );
   const since = storedCondition?.lastTransitionTime ?? now;
   const isWaitOver =
-    isFinal || storedCondition?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
+    needsUserAction || storedCondition?.type === 'Stalled' || deadlineMs(reason, since) <= Date.parse(now);
   const type = isWaitOver ? 'Stalled' : 'Reconciling';
   const lastTransitionTime = storedCondition?.type === type ? since : now;
   const generationField = observedGeneration === undefined ? {} : { observedGeneration };
@@ -75,7 +76,7 @@ export function withProgressCondition(
 }
 
 /** Returns the condition Ready as a blocker, unless it is True. */
-export function findBlocker(conditions: readonly Condition[]): Blocker | undefined {
+export function findUnmetReadyCondition(conditions: readonly Condition[]): Blocker | undefined {
   return conditions.find(({ type, status }) => type === 'Ready' && status !== 'True');
 }
 
@@ -85,7 +86,7 @@ export function isStalled(conditions: readonly Condition[]): boolean {
 }
 
 /** Asks for another reconcile at the time when Reconciling turns into Stalled. */
-export function requeueAtDeadline(
+export function requeueWhenStalled(
   conditions: readonly Condition[],
   now: string,
 ): { readonly kind: 'again'; readonly afterMs: number } | { readonly kind: 'done' } {

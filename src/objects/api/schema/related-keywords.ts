@@ -12,7 +12,7 @@ const settingsOfPods: ReadonlySet<string> = new Set([
  * Adds the related keywords of Kubernetes and MetalLB to the descriptions of our fields. The API server rejects those
  * keywords without a hint, so users search `kubectl explain` for them.
  */
-export function withRelatedKeywords(schema: OpenApiSchema, kind: string, path = 'spec'): OpenApiSchema {
+export function withForeignKeywordHints(schema: OpenApiSchema, kind: string, path = 'spec'): OpenApiSchema {
   const { description, properties, items } = schema;
   const fieldNames = [`${path} of a ${kind}`, `${path} of an ${kind}`, path.replace(/^spec\./, '')];
   const mentions = ['Kubernetes', 'MetalLB'].flatMap((program) => {
@@ -22,12 +22,12 @@ export function withRelatedKeywords(schema: OpenApiSchema, kind: string, path = 
     return words.length === 0 ? [] : `Related in ${program}: ${words.join(', ')}.`;
   });
   const fields = Object.entries(properties ?? {}).map(
-    ([name, field]) => [name, withRelatedKeywords(field, kind, `${path}.${name}`)] as const,
+    ([name, field]) => [name, withForeignKeywordHints(field, kind, `${path}.${name}`)] as const,
   );
   return {
     ...schema,
     ...(mentions.length > 0 && { description: [description, ...mentions].join(' ') }),
     ...(properties && { properties: Object.fromEntries(fields) }),
-    ...(items && { items: withRelatedKeywords(items, kind, `${path}[]`) }),
+    ...(items && { items: withForeignKeywordHints(items, kind, `${path}[]`) }),
   };
 }

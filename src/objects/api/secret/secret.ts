@@ -39,12 +39,12 @@ export function parsePasswords(written: unknown): PasswordsResource | undefined 
   return { apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', stringData: spec, spec };
 }
 
-const value = () => z.string({ error: () => 'must be text' }).optional();
+const entryValueSchema = () => z.string({ error: () => 'must be text' }).optional();
 /** Other entries, such as `ca.crt`, are skipped. */
-const entries = () =>
+const tlsEntriesSchema = () =>
   z
     .object(
-      { 'tls.crt': value(), 'tls.key': value() },
+      { 'tls.crt': entryValueSchema(), 'tls.key': entryValueSchema() },
       { error: () => 'must be a mapping with tls.crt and tls.key' },
     )
     .nullish();
@@ -57,8 +57,8 @@ const secretSchema = fields({
     error: () => `must be ${tlsType}: the L7 switch reads only TLS Secrets and hashes of passwords`,
   }),
   immutable: flag().nullish(),
-  data: entries(),
-  stringData: entries(),
+  data: tlsEntriesSchema(),
+  stringData: tlsEntriesSchema(),
 });
 
 /** An invalid certificate is rejected here, so that the last good one stays in use. */

@@ -5,7 +5,7 @@ import {
   backendFields,
   gatewayParentSchema,
   groupMismatchIssue,
-  isGroupOfKind,
+  isGroupMatchingKind,
 } from '../http-route/http-route.ts';
 import { fields, list, objectName } from '../schema/fields.ts';
 import type { Immutable } from '../schema/immutable.ts';
@@ -20,7 +20,11 @@ export const tlsRouteSpecSchema = fields({
   rules: list(
     fields({
       name: objectName('a name').optional(),
-      backendRefs: list(fields(backendFields).refine(isGroupOfKind, groupMismatchIssue), 1, maxBackendRefs),
+      backendRefs: list(
+        fields(backendFields).refine(isGroupMatchingKind, groupMismatchIssue),
+        1,
+        maxBackendRefs,
+      ),
     }),
     1,
     1,

@@ -3,7 +3,7 @@ import type { VirtualServiceSpec } from './virtual-service.ts';
 import { usesConnectionCounts } from './weight-policy.ts';
 
 const needsDrOrTunMessage = 'needs method DR or TUN, since nodes know the virtual address and no other';
-const nodeCountsMessage =
+const noPodCountsMessage =
   'with deliverTo Node directors count the connections of nodes and not of pods; use Static or CPULimit';
 
 /** Rejects the settings that are incompatible with `deliverTo: Node`. */
@@ -33,7 +33,7 @@ export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         ? [
             {
               path: ['spec', 'weightPolicy', 'type'],
-              message: `cannot be ${weightPolicy?.type}: ${nodeCountsMessage}`,
+              message: `cannot be ${weightPolicy?.type}: ${noPodCountsMessage}`,
             },
           ]
         : [],
@@ -43,8 +43,8 @@ export const deliveryRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         rule:
           "!has(self.weightPolicy) || self.weightPolicy.type in ['Static', 'CPULimit'] || " +
           "!has(self.forwarding.deliverTo) || self.forwarding.deliverTo != 'Node'",
-        message: nodeCountsMessage,
-        messageExpression: `'cannot be %s: ${nodeCountsMessage}'.format([self.weightPolicy.type])`,
+        message: noPodCountsMessage,
+        messageExpression: `'cannot be %s: ${noPodCountsMessage}'.format([self.weightPolicy.type])`,
         fieldPath: '.weightPolicy.type',
         reason: 'FieldValueForbidden',
       },

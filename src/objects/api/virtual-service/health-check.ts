@@ -62,9 +62,9 @@ export function healthCheckTypeOf(check: HealthCheckSpec | undefined): HealthChe
   return healthCheckTypes.find((type) => check?.[type] !== undefined) ?? 'none';
 }
 
-const oneTypeMessage = `needs exactly one of ${healthCheckTypes.join(', ')}`;
+const exactlyOneTypeMessage = `needs exactly one of ${healthCheckTypes.join(', ')}`;
 const throughPortlessMessage = 'is not possible with icmp, script and none, because they connect to no port';
-const throughSilentUdpMessage = 'needs udp.expect: a packet that the server drops is silence, too';
+const throughNeedsExpectMessage = 'needs udp.expect: a packet that the server drops is silence, too';
 /**
  * The shortest timeout of a UDP check that expects no response. Such a check fails when the host is unreachable, and
  * the kernel needs 3 seconds to find that out: it sends three requests for the MAC address, one per second
@@ -74,10 +74,10 @@ const minSilentUdpSeconds = 4;
 const silentUdpTimeoutMessage =
   `is below ${minSilentUdpSeconds}, ` +
   'and a udp check without expect needs 3 seconds to detect that a host is down';
-const oneEncodingMessage = 'needs exactly one of text and hex';
-const oneBodyMessage = 'needs exactly one of contains, matches and md5';
+const textOrHexMessage = 'needs exactly one of text and hex';
+const exactlyOneBodyTestMessage = 'needs exactly one of contains, matches and md5';
 const reservedHeaderMessage = 'is set by the probe itself';
-const oneBundleMessage = 'has no effect beside caBundle; remove one of them';
+const bothCaBundlesMessage = 'has no effect beside caBundle; remove one of them';
 const statusOrderMessage = 'has a range that ends before it begins';
 
 export const healthCheckRuleSummary =
@@ -95,16 +95,18 @@ export function healthCheckViolations(check: HealthCheckSpec, path: FieldPath): 
   if (usedTypes.length !== 1)
     addViolation(
       [],
-      usedTypes.length === 0 ? oneTypeMessage : `${oneTypeMessage}, and has ${usedTypes.join(' and ')}`,
+      usedTypes.length === 0
+        ? exactlyOneTypeMessage
+        : `${exactlyOneTypeMessage}, and has ${usedTypes.join(' and ')}`,
     );
   if (check.through === 'virtualService' && (check.icmp ?? check.script ?? check.none) !== undefined)
     addViolation(['through'], throughPortlessMessage);
   if (check.udp !== undefined && check.udp.expect === undefined) {
     if (check.timeoutSeconds < minSilentUdpSeconds) addViolation(['timeoutSeconds'], silentUdpTimeoutMessage);
-    if (check.through === 'virtualService') addViolation(['through'], throughSilentUdpMessage);
+    if (check.through === 'virtualService') addViolation(['through'], throughNeedsExpectMessage);
   }
   for (const [at, bytes] of valuesAt<HealthCheckBytes>(check, bytesFields)) {
-    if ((bytes.text === undefined) === (bytes.hex === undefined)) addViolation(at, oneEncodingMessage);
+    if ((bytes.text === undefined) === (bytes.hex === undefined)) addViolation(at, textOrHexMessage);
   }
   for (const type of httpTypes)
     check[type]?.headers.forEach(({ name }, index) => {
@@ -113,7 +115,7 @@ export function healthCheckViolations(check: HealthCheckSpec, path: FieldPath): 
     });
   for (const [at, { body, statuses }] of healthCheckRequests(check)) {
     if (body !== undefined && Object.values(body).filter(Boolean).length !== 1)
-      addViolation([...at, 'body'], oneBodyMessage);
+      addViolation([...at, 'body'], exactlyOneBodyTestMessage);
     statuses.forEach((range, index) => {
       const [first = '', last = first] = range.split('-');
       if (last < first) addViolation([...at, 'statuses', index], statusOrderMessage);
@@ -121,7 +123,7 @@ export function healthCheckViolations(check: HealthCheckSpec, path: FieldPath): 
   }
   for (const [at, tls] of healthCheckTls(check)) {
     if (tls.caBundle !== undefined && tls.caBundleRef !== undefined)
-      addViolation([...at, 'caBundleRef'], oneBundleMessage);
+      addViolation([...at, 'caBundleRef'], bothCaBundlesMessage);
   }
   if (check.dns !== undefined && !isDnsName(check.dns.name))
     addViolation(
@@ -168,7 +170,11 @@ function valuesAt<Value>(
 export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
   const countIfSetCel = (type: string) => `(has(self.${type}) ? 1 : 0)`;
   return [
-    { at: path, rule: `${healthCheckTypes.map(countIfSetCel).join(' + ')} == 1`, message: oneTypeMessage },
+    {
+      at: path,
+      rule: `${healthCheckTypes.map(countIfSetCel).join(' + ')} == 1`,
+      message: exactlyOneTypeMessage,
+    },
     {
       at: path,
       rule: "self.through == 'realServer' || (!has(self.icmp) && !has(self.script) && !has(self.none))",
@@ -185,14 +191,14 @@ export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
     {
       at: path,
       rule: "!has(self.udp) || has(self.udp.expect) || self.through == 'realServer'",
-      message: throughSilentUdpMessage,
+      message: throughNeedsExpectMessage,
       fieldPath: '.through',
       reason: 'FieldValueForbidden',
     },
     ...bytesFields.map((at) => ({
       at: [...path, ...at],
       rule: 'has(self.text) != has(self.hex)',
-      message: oneEncodingMessage,
+      message: textOrHexMessage,
     })),
     ...httpTypes.map((type) => ({
       at: [...path, type, 'headers', '[]'],
@@ -207,7 +213,7 @@ export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
         {
           at: [...path, ...request, 'body'],
           rule: `${['contains', 'matches', 'md5'].map(countIfSetCel).join(' + ')} == 1`,
-          message: oneBodyMessage,
+          message: exactlyOneBodyTestMessage,
         },
         {
           at: [...path, ...request, 'statuses', '[]'],
@@ -218,7 +224,7 @@ export function healthCheckCel(path: readonly string[]): readonly CelRule[] {
     ...tlsFields.map((at) => ({
       at: [...path, ...at],
       rule: '!has(self.caBundle) || !has(self.caBundleRef)',
-      message: oneBundleMessage,
+      message: bothCaBundlesMessage,
       fieldPath: '.caBundleRef',
       reason: 'FieldValueForbidden' as const,
     })),

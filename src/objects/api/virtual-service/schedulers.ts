@@ -3,51 +3,56 @@
  * scheduler, add a row.
  */
 export const schedulerTable = {
-  rr: { chooses: 'round robin', weight: 'Ignored', atZero: 'Skipped', hasFixedShares: true },
-  wrr: { chooses: 'round robin', weight: 'Turns', atZero: 'Skipped', hasFixedShares: true },
-  lc: { chooses: 'least connections', weight: 'Ignored', atZero: 'Skipped' },
-  wlc: { chooses: 'least connections', weight: 'Share', atZero: 'Skipped', countsInactive: true },
-  fo: { chooses: 'highest weight', weight: 'Order', atZero: 'Skipped' },
-  ovf: { chooses: 'highest weight that is not full', weight: 'Limit', atZero: 'Skipped' },
+  rr: { description: 'round robin', weight: 'Ignored', atWeightZero: 'Skipped', hasFixedShares: true },
+  wrr: { description: 'round robin', weight: 'Turns', atWeightZero: 'Skipped', hasFixedShares: true },
+  lc: { description: 'least connections', weight: 'Ignored', atWeightZero: 'Skipped' },
+  wlc: { description: 'least connections', weight: 'Share', atWeightZero: 'Skipped', countsInactive: true },
+  fo: { description: 'highest weight', weight: 'Order', atWeightZero: 'Skipped' },
+  ovf: { description: 'highest weight that is not full', weight: 'Limit', atWeightZero: 'Skipped' },
   lblc: {
-    chooses: 'by destination address, for caches',
+    description: 'by destination address, for caches',
     weight: 'Overload',
-    atZero: 'Skipped',
+    atWeightZero: 'Skipped',
     usesDestination: true,
   },
   lblcr: {
-    chooses: 'by destination address, for caches',
+    description: 'by destination address, for caches',
     weight: 'Overload',
-    atZero: 'Skipped',
+    atWeightZero: 'Skipped',
     usesDestination: true,
   },
   dh: {
-    chooses: 'by destination address, for caches',
+    description: 'by destination address, for caches',
     weight: 'Ignored',
-    atZero: 'Refused',
+    atWeightZero: 'Refused',
     usesDestination: true,
   },
   sh: {
-    chooses: 'hash of the client address',
+    description: 'hash of the client address',
     weight: 'Buckets',
-    atZero: 'Fallback',
+    atWeightZero: 'Fallback',
     tableSize: 256,
     hasFixedShares: true,
   },
-  mh: { chooses: 'hash of the client address', weight: 'Buckets', atZero: 'Fallback', hasFixedShares: true },
-  sed: { chooses: 'shortest expected delay', weight: 'Share', atZero: 'Skipped' },
-  nq: { chooses: 'shortest expected delay', weight: 'Share', atZero: 'Skipped' },
+  mh: {
+    description: 'hash of the client address',
+    weight: 'Buckets',
+    atWeightZero: 'Fallback',
+    hasFixedShares: true,
+  },
+  sed: { description: 'shortest expected delay', weight: 'Share', atWeightZero: 'Skipped' },
+  nq: { description: 'shortest expected delay', weight: 'Share', atWeightZero: 'Skipped' },
   twos: {
-    chooses: 'least connections of two random servers',
+    description: 'least connections of two random servers',
     weight: 'Share',
-    atZero: 'Skipped',
+    atWeightZero: 'Skipped',
     countsInactive: true,
   },
 } as const satisfies Record<string, SchedulerTraits>;
 
 export interface SchedulerTraits {
   /** A human-readable description of how the scheduler picks the real server for a new connection. */
-  readonly chooses: string;
+  readonly description: string;
   /**
    * How the scheduler interprets the weight of a real server.
    * - Share: it is compared with the server's connection count for each new connection.
@@ -61,7 +66,7 @@ export interface SchedulerTraits {
    * What happens when the scheduler picks a real server of weight 0. With Skipped, the client gets another server. With
    * Refused, it gets none. With Fallback, it gets another server only if the `…-fallback` flag is set.
    */
-  readonly atZero: 'Skipped' | 'Refused' | 'Fallback';
+  readonly atWeightZero: 'Skipped' | 'Refused' | 'Fallback';
   /**
    * The number of hash buckets, which are assigned by weight. A higher sum of weights leaves some servers without any.
    */
@@ -147,7 +152,7 @@ export function listSchedulersWithout(
 
 /** Summarizes all schedulers for the description of the `scheduler` field. */
 export function describeSchedulers(): string {
-  const byChoice = Map.groupBy(schedulerNames, (name) => schedulerTable[name].chooses);
+  const byChoice = Map.groupBy(schedulerNames, (name) => schedulerTable[name].description);
   const choices = [...byChoice].map(([chooses, names]) => `${names.join(', ')}: ${chooses}.`);
   const weightIgnoringNames = schedulerNames.filter((name) => schedulerTable[name].weight === 'Ignored');
   return `${choices.join(' ')} All schedulers except ${listNames(weightIgnoringNames)} use weights.`;

@@ -6,9 +6,9 @@ export interface NatEntry {
   /** The object that gets the warning. */
   readonly owner: ObjectRef;
   /** The virtual service, such as `TCP 192.0.2.10:80`. */
-  readonly virtual: string;
+  readonly virtualService: string;
   /** What messages call the server's address and port. */
-  readonly server: string;
+  readonly serverLabel: string;
   /** Identifies the server's listening socket. It is equal for all entries that lead to the same one. */
   readonly socket: string;
 }
@@ -23,15 +23,15 @@ export function listSharedServerWarnings(
 ): readonly (Problem & { readonly owner: ObjectRef })[] {
   const warnings = new Map<string, Problem & { readonly owner: ObjectRef }>();
   for (const group of Map.groupBy(entries, ({ socket }) => socket).values()) {
-    const secondEntry = group.find(({ virtual }) => virtual !== group[0]?.virtual);
-    for (const { owner, virtual, server } of secondEntry === undefined ? [] : group) {
-      const other = virtual === group[0]?.virtual ? secondEntry : group[0];
+    const secondEntry = group.find(({ virtualService }) => virtualService !== group[0]?.virtualService);
+    for (const { owner, virtualService, serverLabel } of secondEntry === undefined ? [] : group) {
+      const other = virtualService === group[0]?.virtualService ? secondEntry : group[0];
       const name = formatObjectRef(owner);
       if (other === undefined || warnings.has(name)) continue;
       const otherOwnerText =
         formatObjectRef(other.owner) === name ? '' : ` of ${formatObjectRef(other.owner)}`;
       const message =
-        `${virtual} and ${other.virtual}${otherOwnerText} both lead to ${server} by NAT. A connection can stall if one ` +
+        `${virtualService} and ${other.virtualService}${otherOwnerText} both lead to ${serverLabel} by NAT. A connection can stall if one ` +
         'client uses the same source port for both, as a busy proxy does. Give each its own target port.';
       warnings.set(name, { owner, reason: 'ServerShared', message });
     }

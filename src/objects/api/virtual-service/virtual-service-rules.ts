@@ -294,8 +294,8 @@ export const virtualServiceRules: readonly ResourceRule<VirtualServiceSpec>[] = 
         'sourceRanges',
       ]),
     cel: [],
-    // CEL cannot check this fully, and `beyondApiServer` says for the documentation what only a director detects.
-    beyondApiServer: duplicateSpellingNote,
+    // CEL cannot check this fully, and `directorOnlyCheck` says for the documentation what only a director detects.
+    directorOnlyCheck: duplicateSpellingNote,
   },
   ...weightPolicyRules,
 ];

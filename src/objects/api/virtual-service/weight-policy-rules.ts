@@ -111,8 +111,8 @@ export const weightPolicyRules: readonly ResourceRule<VirtualServiceSpec>[] = [
         violations.push({
           path: [...metricsPath, 'endpoint', 'port'],
           message: controlPortMessage,
-          // An earlier release accepted some of the control ports, so an object that is already stored stays valid with
-          // them.
+          // Earlier releases accepted some of the control ports. An object that is already stored with one of those
+          // stays valid.
           isAllowedIfStored: !alwaysRejectedPorts.includes(metrics.endpoint.port),
         });
       return violations;

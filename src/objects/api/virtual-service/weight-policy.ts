@@ -176,7 +176,7 @@ interface WithPolicy {
  * Whether the weight policy itself raises the weight of a new server gradually. That applies only if the directors do
  * not do so (`isRampedByDirectors`).
  */
-export function hasOwnRamp({ weightPolicy }: WithPolicy): boolean {
+export function isRampedByPolicy({ weightPolicy }: WithPolicy): boolean {
   return weightPolicy?.type === 'CapacityEstimate' || weightPolicy?.type === 'InFlight';
 }
 

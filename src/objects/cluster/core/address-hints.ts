@@ -37,14 +37,14 @@ const hintKeys = {
     'lbipam.cilium.io/sharing-key',
     'io.cilium/lb-ipam-sharing-key',
   ],
-  allocation: ['metallb.io/ip-allocated-from-pool', 'metallb.universe.tf/ip-allocated-from-pool'],
+  allocatedFromPool: ['metallb.io/ip-allocated-from-pool', 'metallb.universe.tf/ip-allocated-from-pool'],
 };
 
 /**
  * The annotation that records the addresses of a Service, because backup programs drop statuses but keep annotations.
  * Its prefix is not our API group, because earlier releases reject an unknown annotation in that group.
  */
-const assignedKey = 'lvs-operator.io/assigned-addresses';
+const assignedAddressesKey = 'lvs-operator.io/assigned-addresses';
 
 /**
  * @param infrastructureAnnotations the annotations of a Gateway that other Gateway controllers copy to the Service that
@@ -57,12 +57,12 @@ export function parseAddressHints(
   const annotations = { ...textMapOf(metadata.annotations), ...infrastructureAnnotations };
   const firstHint = (keys: readonly string[]): AddressHint | undefined =>
     keys.map((key) => ({ key, value: annotations[key]?.trim() ?? '' })).find(({ value }) => value !== '');
-  const [owner, addressList] = annotations[assignedKey]?.split('=') ?? [];
+  const [owner, addressList] = annotations[assignedAddressesKey]?.split('=') ?? [];
   return {
     addresses: firstHint(hintKeys.addresses),
     pool: firstHint(hintKeys.pool),
     sharingKey: firstHint(hintKeys.sharingKey),
-    isFromMetalLB: firstHint(hintKeys.allocation) !== undefined,
+    isFromMetalLB: firstHint(hintKeys.allocatedFromPool) !== undefined,
     assignedAddresses: owner === objectKey(metadata) ? (addressList?.split(',') ?? []) : [],
   };
 }
@@ -72,10 +72,10 @@ export function assignedAnnotation(
   { namespace, name }: { readonly namespace: string; readonly name: string },
   addresses: readonly string[],
 ): Readonly<Record<string, string>> {
-  return { [assignedKey]: `${namespace}/${name}=${addresses.join(',')}` };
+  return { [assignedAddressesKey]: `${namespace}/${name}=${addresses.join(',')}` };
 }
 
 /** Whether Velero, or a backup program that is built on it, has created the object. */
-export function isRestored(metadata: Metadata): boolean {
+export function isRestoredFromBackup(metadata: Metadata): boolean {
   return textOf(textMapOf(metadata.labels)['velero.io/restore-name']) !== undefined;
 }

@@ -3,7 +3,7 @@ import { asModel, fieldsOf, listOf, textOf, type Unchecked } from '../read-field
 import type { KubeObject, V1Pod, V1ResourceRequirements } from '#kube';
 
 /** The CPU and memory limits and requests that are in force. A value is undefined if it is not set. */
-interface Bounds {
+interface LimitsAndRequests {
   /** In cores. */
   readonly cpuLimit: number | undefined;
   readonly cpuRequest: number | undefined;
@@ -12,7 +12,7 @@ interface Bounds {
 }
 
 /** The resources of the container that counts as the application. */
-export interface ContainerResources extends Bounds {
+export interface ContainerResources extends LimitsAndRequests {
   /**
    * The name of the container. It is needed to pick its metrics, which may also list the sandbox, an init container or
    * a debugger.
@@ -21,7 +21,7 @@ export interface ContainerResources extends Bounds {
   /** Whether it is the pod's default container. Absent if the pod has only one container. */
   readonly isDefault?: boolean;
   /** The limits and requests of all containers together. Absent if the pod has only one container. */
-  readonly ofPod?: Bounds;
+  readonly ofPod?: LimitsAndRequests;
 }
 
 interface Container extends ContainerResources {
@@ -61,7 +61,7 @@ export function findApplicationContainer(
 const maxCacheSize = 4096;
 
 /** Reads the resources of pods and interns them: pods with equal resources share one object, which saves memory. */
-export class SharedResources {
+export class PodResourcesCache {
   readonly #cache = new Map<string, PodResources>();
 
   read(pod: KubeObject): PodResources {
@@ -95,9 +95,9 @@ function readResources(object: KubeObject): PodResources {
     return {
       container: textOf(name) ?? '',
       ports: declaredPorts.map((port) => Number(fieldsOf(port).containerPort)),
-      cpuLimit: lower(containerBounds.cpuLimit, podBounds.cpuLimit),
+      cpuLimit: lowerLimit(containerBounds.cpuLimit, podBounds.cpuLimit),
       cpuRequest: containerBounds.cpuRequest ?? podBounds.cpuRequest,
-      memoryLimit: lower(containerBounds.memoryLimit, podBounds.memoryLimit),
+      memoryLimit: lowerLimit(containerBounds.memoryLimit, podBounds.memoryLimit),
     };
   });
   const defaultContainerName = fieldsOf(metadata.annotations)['kubectl.kubernetes.io/default-container'];
@@ -108,7 +108,7 @@ function readResources(object: KubeObject): PodResources {
   if (defaultContainer === undefined) return bounds;
   const defaultResources = { ...bounds, container: defaultContainer.container };
   if (allContainers.length === 1) return defaultResources;
-  const podTotal: Bounds = {
+  const podTotal: LimitsAndRequests = {
     cpuLimit: podBounds.cpuLimit ?? sumOf(allContainers, 'cpuLimit'),
     cpuRequest: podBounds.cpuRequest ?? sumOf(allContainers, 'cpuRequest'),
     memoryLimit: podBounds.memoryLimit ?? sumOf(allContainers, 'memoryLimit'),
@@ -124,12 +124,12 @@ function readResources(object: KubeObject): PodResources {
 }
 
 /** If one container has no such bound, the pod has none. */
-function sumOf(containers: readonly Bounds[], bound: keyof Bounds): number | undefined {
+function sumOf(containers: readonly LimitsAndRequests[], bound: keyof LimitsAndRequests): number | undefined {
   const sum = containers.reduce((total, container) => total + (container[bound] ?? Number.NaN), 0);
   return Number.isNaN(sum) ? undefined : sum;
 }
 
-function readBounds(resources: Unchecked<V1ResourceRequirements>): Bounds {
+function readBounds(resources: Unchecked<V1ResourceRequirements>): LimitsAndRequests {
   const read = (kind: 'limits' | 'requests', resource: string): number | undefined => {
     const value = parseQuantity(fieldsOf(fieldsOf(resources)[kind])[resource]);
     return value !== undefined && value > 0 ? value : undefined;
@@ -141,6 +141,6 @@ function readBounds(resources: Unchecked<V1ResourceRequirements>): Bounds {
   };
 }
 
-function lower(a: number | undefined, b: number | undefined): number | undefined {
+function lowerLimit(a: number | undefined, b: number | undefined): number | undefined {
   return a === undefined || b === undefined ? (a ?? b) : Math.min(a, b);
 }

@@ -2,7 +2,7 @@ import type { IpAddress, Problem } from '#base';
 import type { KubeObject, ListOptions, V1Pod } from '#kube';
 import { readAddresses } from './networks.ts';
 import { drainAnnotation, readAnnotationWarning } from './node.ts';
-import { SharedResources, type PodResources } from './pod-resources.ts';
+import { PodResourcesCache, type PodResources } from './pod-resources.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf } from '../read-fields.ts';
 
 /**
@@ -14,7 +14,7 @@ const maxCacheSize = 4096;
  * Interns equal values. JSON parsing allocates new objects and strings for every pod, but the replicas of a workload
  * differ only in their names, so 10,000 pods need a few hundred sets of labels and ports.
  */
-class SharedValues {
+class ValueInterner {
   readonly #cache = new Map<string, object>();
 
   share<Value extends object>(value: Value): Value {
@@ -70,12 +70,12 @@ export const livePodSelector: ListOptions = { fieldSelector: 'status.phase!=Succ
 
 /** Creates a parser that interns labels and resources, which hundreds of pods have in common. Use one per store. */
 export function podParser(): (object: KubeObject) => PodRecord {
-  const shared = new SharedValues();
-  const resources = new SharedResources();
+  const shared = new ValueInterner();
+  const resources = new PodResourcesCache();
   return (object) => parsePod(object, shared, resources);
 }
 
-function parsePod(object: KubeObject, shared: SharedValues, resources: SharedResources): PodRecord {
+function parsePod(object: KubeObject, shared: ValueInterner, resources: PodResourcesCache): PodRecord {
   const { metadata, spec, status } = asModel<V1Pod>(object);
   const { nodeName, hostNetwork } = fieldsOf(spec);
   const { phase, podIP, podIPs, conditions } = fieldsOf(status);

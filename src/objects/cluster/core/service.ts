@@ -3,7 +3,7 @@ import type { IpFamily } from '#base';
 import type { KubeObject, ListOptions, V1LoadBalancerIngress, V1Service, V1ServicePort } from '#kube';
 import { conditionsOf } from '../read-conditions.ts';
 import { asModel, fieldsOf, listOf, textMapOf, textOf, textsOf, type Fields } from '../read-fields.ts';
-import { isRestored, parseAddressHints, type AddressHints } from './address-hints.ts';
+import { isRestoredFromBackup, parseAddressHints, type AddressHints } from './address-hints.ts';
 
 /** What the operator needs to know of a Service of type LoadBalancer. */
 export interface ServiceRecord {
@@ -17,7 +17,7 @@ export interface ServiceRecord {
   /** RFC 3339. */
   readonly createdAt: string;
   /** Whether a backup program has marked it as restored. */
-  readonly isRestored: boolean;
+  readonly isRestoredFromBackup: boolean;
   /** What the annotations of other load balancers, and the controller's own record, say about its addresses. */
   readonly hints: AddressHints;
   /** Only the annotations of our API group. */
@@ -36,9 +36,9 @@ export interface ServiceRecord {
   /** The source ranges as written, not yet validated. */
   readonly sourceRanges: readonly string[];
   /** Set if the ranges come from the legacy annotation, which kube-proxy ignores. */
-  readonly hasLegacyRanges?: true;
+  readonly hasRangesFromAnnotation?: true;
   /** Set if an annotation limits the nodes on which Cilium serves it. */
-  readonly hasCiliumNodes?: true;
+  readonly hasCiliumNodeLimit?: true;
   /** The annotation of another load balancer that makes the source ranges a deny list, if there is one. */
   readonly denyListAnnotation?: string;
   /** `spec.loadBalancerIP`, which Kubernetes deprecates. Undefined for 0.0.0.0, with which kube-vip asks for DHCP. */
@@ -101,7 +101,7 @@ export function parseService(object: KubeObject): ServiceRecord {
     loadBalancerClass: textOf(fields.loadBalancerClass),
     isDeleting: typeof metadata.deletionTimestamp === 'string',
     createdAt: textOf(metadata.creationTimestamp) ?? '',
-    isRestored: isRestored(metadata),
+    isRestoredFromBackup: isRestoredFromBackup(metadata),
     hints: parseAddressHints(metadata),
     annotations: Object.fromEntries(
       Object.entries(annotations).filter(([key]) => key.startsWith(`${apiGroup}/`)),
@@ -121,8 +121,8 @@ export function parseService(object: KubeObject): ServiceRecord {
     sourceRanges: (ranges.length > 0 ? ranges : (annotations[sourceRangesAnnotation] ?? '').split(','))
       .map((range) => range.trim())
       .filter((range) => range !== ''),
-    ...(ranges.length === 0 && sourceRangesAnnotation in annotations && { hasLegacyRanges: true }),
-    ...(ciliumNodeAnnotations.some((key) => key in annotations) && { hasCiliumNodes: true }),
+    ...(ranges.length === 0 && sourceRangesAnnotation in annotations && { hasRangesFromAnnotation: true }),
+    ...(ciliumNodeAnnotations.some((key) => key in annotations) && { hasCiliumNodeLimit: true }),
     ...(annotations[rangesPolicyAnnotation]?.toLowerCase() === 'deny'
       ? { denyListAnnotation: rangesPolicyAnnotation }
       : {}),

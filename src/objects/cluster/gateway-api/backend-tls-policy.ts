@@ -11,7 +11,7 @@ export interface BackendTlsPolicyRecord extends GatewayObject {
   readonly hostname: string;
   readonly caCertificateRefs: readonly CaCertificateRef[];
   /** `System`, or a value from a later API version. Undefined if the policy names its own CA certificates. */
-  readonly wellKnown: string | undefined;
+  readonly wellKnownCaCertificates: string | undefined;
   /** The certificate must contain one of these names, or `hostname` if the list is empty. */
   readonly subjectAltNames: readonly { readonly type: string; readonly value: string }[];
   /** The keys of the implementation-specific options. */
@@ -61,7 +61,7 @@ export function parseBackendTlsPolicy(object: KubeObject): BackendTlsPolicyRecor
       const { group, kind, name } = fieldsOf(entry);
       return { group: textOf(group) ?? '', kind: textOf(kind) ?? '', name: textOf(name) ?? '' };
     }),
-    wellKnown: textOf(wellKnownCACertificates) || undefined,
+    wellKnownCaCertificates: textOf(wellKnownCACertificates) || undefined,
     subjectAltNames: listOf(subjectAltNames).map((entry) => {
       const { type, hostname: host, uri } = fieldsOf(entry);
       return { type: textOf(type) ?? '', value: textOf(type === 'Hostname' ? host : uri) ?? '' };

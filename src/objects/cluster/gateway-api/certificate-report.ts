@@ -12,8 +12,8 @@ import { asModel, fieldsOf, textOf } from '../read-fields.ts';
 export type CertificateReport = ReadonlyMap<string, string>;
 
 /**
- * The sentence at the end of a problem that says that the last good certificate is in use. Release 0.3.0 writes and
- * expects it, because it does not know the keys of `lastGoodKey`.
+ * Ends the text of a problem while the Secret's last good certificate is in use. Release 0.3.0 writes and expects this
+ * sentence, because it lacks the report entries that `lastGoodKey` names.
  */
 export const lastGoodSentence = 'Its last good certificate is in use.';
 
@@ -118,7 +118,7 @@ export function parseCertificateReport(object: KubeObject, logger: Pick<Logger, 
   return new Map();
 }
 
-/** Adds the keys of `lastGoodKey` to a report of release 0.3.0 or earlier, which lacks them. */
+/** Adds the entries that `lastGoodKey` names to a report of release 0.3.0 or earlier, which lacks them. */
 function withLastGoodKeys(entries: readonly (readonly [string, string])[]): CertificateReport {
   const lastGoodEntries = entries.filter(([, problem]) => problem.endsWith(lastGoodSentence));
   return new Map([...entries, ...lastGoodEntries.map(([key]) => [lastGoodKey(key), ''] as const)]);

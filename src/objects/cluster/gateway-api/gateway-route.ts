@@ -31,7 +31,7 @@ export interface ParentRef {
   /** Undefined means all ports. */
   readonly port: number | undefined;
   /** The reference as written, which the status must repeat. */
-  readonly written: Fields;
+  readonly asWritten: Fields;
 }
 
 /** One controller's status of a route for one parent. */
@@ -57,9 +57,9 @@ export interface BackendRef {
    */
   readonly mayBeUnverified?: boolean;
   /** For the Service of an `auth-url`: whether its IngressClass shares it with all namespaces. */
-  readonly isShared?: boolean;
+  readonly isSharedAuthService?: boolean;
   /** Whether `name` is the DNS name in an Ingress's `auth-url`, rather than the name of a Service. */
-  readonly isHost?: boolean;
+  readonly isDnsName?: boolean;
   /** The weight relative to the other backends, from 0 to 1,000,000. */
   readonly weight: number;
 }
@@ -122,6 +122,6 @@ function parseParentRef(writtenRef: Fields, { namespace }: Pick<GatewayRoute, 'n
     name: textOf(writtenRef['name']) ?? '',
     sectionName: textOf(writtenRef['sectionName']),
     port: typeof port === 'number' ? port : undefined,
-    written: writtenRef,
+    asWritten: writtenRef,
   };
 }

@@ -7,7 +7,7 @@ import {
 } from '#api';
 import { objectKey } from '#base';
 import type { KubeObject } from '#kube';
-import { isRestored, parseAddressHints, type AddressHints } from '../core/address-hints.ts';
+import { isRestoredFromBackup, parseAddressHints, type AddressHints } from '../core/address-hints.ts';
 import { sourceRangesAnnotation } from '../core/service.ts';
 import type { Quotas } from '../quotas.ts';
 import { conditionsOf } from '../read-conditions.ts';
@@ -53,7 +53,7 @@ export interface GatewayRecord extends GatewayObject {
   /** Whether it is being deleted. A finalizer may keep it for a while. */
   readonly isDeleting: boolean;
   /** Whether a backup program has marked it as restored. */
-  readonly isRestored: boolean;
+  readonly isRestoredFromBackup: boolean;
   /** What the annotations of other load balancers say about its addresses. */
   readonly hints: AddressHints;
   /** The keys of `spec.infrastructure.annotations` that look like settings for us, but have no effect there. */
@@ -139,7 +139,7 @@ export interface ListenerTls {
    * Whether it also presents the certificates of its Ingresses. Our option `certificates-from: Ingress` in
    * `tls.options` asks for that.
    */
-  readonly isForIngresses?: true;
+  readonly hasIngressCertificates?: true;
 }
 
 export type AllowedNamespaces =
@@ -188,7 +188,7 @@ export function parseGateway(object: KubeObject): GatewayRecord {
   return {
     ...readGatewayMetadata(object),
     isDeleting: typeof metadata['deletionTimestamp'] === 'string',
-    isRestored: isRestored(metadata),
+    isRestoredFromBackup: isRestoredFromBackup(metadata),
     hints: parseAddressHints(metadata, infrastructureAnnotations),
     misplacedAnnotations: Object.keys(infrastructureAnnotations).filter(
       (key) => key.startsWith(`${apiGroup}/`) || key === sourceRangesAnnotation,
@@ -354,11 +354,13 @@ function parseTls(
   { mode, certificateRefs, options, frontendValidation }: Fields,
   namespace: string,
 ): ListenerTls {
-  const isForIngresses = takesIngressCertificates(options);
+  const hasIngressCertificates = takesIngressCertificates(options);
   return {
     mode: textOf(mode) ?? 'Terminate',
-    options: Object.keys(fieldsOf(options)).filter((key) => !isForIngresses || key !== certificatesOption),
-    ...(isForIngresses && { isForIngresses }),
+    options: Object.keys(fieldsOf(options)).filter(
+      (key) => !hasIngressCertificates || key !== certificatesOption,
+    ),
+    ...(hasIngressCertificates && { hasIngressCertificates }),
     ...(frontendValidation !== undefined && {
       validation: parseValidation(fieldsOf(frontendValidation), namespace),
     }),

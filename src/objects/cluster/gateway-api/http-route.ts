@@ -66,7 +66,7 @@ export interface IngressOrigin {
   readonly canary?: Canary & { readonly paths: readonly CanaryPath[] };
 }
 
-export interface CanaryPath extends Pick<WrittenPath, 'path' | 'pathType'> {
+export interface CanaryPath extends Pick<IngressPathRecord, 'path' | 'pathType'> {
   readonly backend: BackendRef;
 }
 
@@ -74,7 +74,7 @@ export interface CanaryPath extends Pick<WrittenPath, 'path' | 'pathType'> {
  * A path as it is written in an Ingress. The route rules for HTTP and HTTPS that are translated from it share this
  * object.
  */
-export interface WrittenPath {
+export interface IngressPathRecord {
   readonly path: string;
   /** `Default` for a default backend. */
   readonly pathType: string;
@@ -85,14 +85,14 @@ export interface WrittenPath {
   /** The HTTP match for this path alone, or undefined if the path gets no requests. */
   readonly match: Omit<HttpRouteMatch, 'headers' | 'queryParams'> | undefined;
   /** Set if the path is protected but not supported: requests that begin with this text get an error. */
-  readonly closedStart?: string | undefined;
+  readonly failingPrefix?: string | undefined;
 }
 
 export type HttpRouteRuleRecord = {
   /** Whether the rule restricts its clients, by a login or source ranges. No wider rule may then get its requests. */
   readonly isProtected?: boolean;
   /** The path of the Ingress from which the rule was translated, if any. */
-  readonly written?: WrittenPath;
+  readonly ingressPath?: IngressPathRecord;
 } & (
   | {
       readonly kind: 'supported';
@@ -112,7 +112,7 @@ export type HttpRouteRuleRecord = {
       /**
        * A rule with the same matches but no backend, so that their requests fail. Undefined if no match is supported.
        */
-      readonly closed: HttpRouteRule | undefined;
+      readonly failingRule: HttpRouteRule | undefined;
     }
 );
 
@@ -120,7 +120,7 @@ export type HttpRouteRuleRecord = {
  * Returns the rule that gets the requests of a record. For an unsupported rule, that is the one that makes them fail.
  */
 export function ruleOf(record: HttpRouteRuleRecord): HttpRouteRule | undefined {
-  return record.kind === 'supported' ? record.rule : record.closed;
+  return record.kind === 'supported' ? record.rule : record.failingRule;
 }
 
 export function parseHttpRoute(object: KubeObject): HttpRoute {
@@ -174,7 +174,7 @@ function parseRule(
   return {
     ...protection,
     kind: 'unsupported',
-    closed: closedRule?.ok === true ? closedRule.value : undefined,
+    failingRule: closedRule?.ok === true ? closedRule.value : undefined,
     message: messages.join(' ').replaceAll('spec.rules[0]', `spec.rules[${index}]`),
   };
 }

@@ -1,7 +1,7 @@
 // It moves the clock, so it runs alone in its process.
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
-import { requeueAtDeadline, withProgressCondition, type Condition } from '#api';
+import { requeueWhenStalled, withReconcilingOrStalled, type Condition } from '#api';
 import { formatTime } from '#base';
 import { podType, realServerType } from '#cluster';
 import { Environment } from '../../../apiserver/environment.ts';
@@ -11,7 +11,7 @@ import { sleep, time } from '../../lib/kube/own-time.ts';
 import { ClusterRig } from '../cluster-rig.ts';
 
 function at(seconds: number, reason: string, stored: readonly Condition[] = [], observedGeneration = 1) {
-  return withProgressCondition(
+  return withReconcilingOrStalled(
     stored,
     { reason, message: '', observedGeneration },
     { stored, now: formatTime(seconds * 1000) },
@@ -30,7 +30,7 @@ for (const [reason, seconds] of [
   it(`${reason} is in progress for ${seconds} s, and again after an edit or for another reason`, () => {
     const first = at(0, reason);
     assert.equal(typesOf(first), 'Reconciling');
-    assert.deepEqual(requeueAtDeadline(first, formatTime(0)), { kind: 'again', afterMs: seconds * 1000 });
+    assert.deepEqual(requeueWhenStalled(first, formatTime(0)), { kind: 'again', afterMs: seconds * 1000 });
     assert.deepEqual(at(seconds - 1, reason, first), first);
     const late = at(seconds, reason, first);
     assert.equal(typesOf(late), 'Stalled');

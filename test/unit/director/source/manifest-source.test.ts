@@ -26,12 +26,12 @@ function whole(...objects: readonly ManifestObject[]): ManifestReading {
     objects: byRef(objects),
     problems: [],
     notices: [],
-    omitted: { error: 0, warning: 0, note: 0 },
+    omittedCounts: { error: 0, warning: 0, note: 0 },
     configurations: [],
     files: objects.map(({ file }) => file),
     incompletePaths: [],
     brokenObjects: new Set(),
-    rejected: [],
+    standInSources: [],
     isComplete: true,
   } as unknown as ManifestReading;
 }

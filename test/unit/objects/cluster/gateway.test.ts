@@ -99,7 +99,7 @@ onEveryServer(
           rules: [{ backendRefs: [{ name: 'db', port: 5432 }] }],
         });
         const route = layer4RouteParser(kind)(written);
-        const [{ written: asWritten, ...parent } = assert.fail()] = route.parentRefs;
+        const [{ asWritten, ...parent } = assert.fail()] = route.parentRefs;
         const { group } = gatewayType;
         assert.deepEqual(parent, {
           group,

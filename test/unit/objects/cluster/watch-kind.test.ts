@@ -11,7 +11,7 @@ import {
   nodeType,
   parseApiServerSlice,
   parseNode,
-  parserOf,
+  ownKindParser,
   serviceCidrType,
   virtualServiceType,
   watchKind,
@@ -154,7 +154,7 @@ describe('a kind that is watched', () => {
     const services = watchKind({
       connection,
       type: virtualServiceType,
-      parse: parserOf('VirtualService'),
+      parse: ownKindParser('VirtualService'),
       logger,
     });
     services.start();

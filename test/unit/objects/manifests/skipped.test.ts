@@ -121,8 +121,8 @@ describe('a typo in what identifies an object keeps its last good version, and h
 describe('limits', () => {
   it('lists the first errors of a file, counts the others, and stops where nothing is an object', () => {
     using folder = temporaryFolder({ 'a.yaml': '---\na: 1\n'.repeat(100_000), 'b.yaml': web });
-    const { problems, omitted, objects } = readManifestPaths([folder.path]);
-    assert.deepEqual([problems.length, omitted.error, objects.size], [20, 982, 1]);
+    const { problems, omittedCounts, objects } = readManifestPaths([folder.path]);
+    assert.deepEqual([problems.length, omittedCounts.error, objects.size], [20, 982, 1]);
     assert.match(problems.at(-1)?.message ?? '', /reading stops here, before 98999 more documents/);
   });
 
