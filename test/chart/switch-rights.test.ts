@@ -75,7 +75,7 @@ onRealServer(
     const compute = (): DesiredSwitchState | undefined => {
       if (goals.version() === undefined) return undefined;
       const rejectedCertificates = new Map();
-      goals.reportRejected(rejectedCertificates);
+      goals.reportRejectedCertificates(rejectedCertificates);
       return goals.compute({
         ownAddresses: ['10.8.9.9'],
         isUp: () => true,

@@ -12,7 +12,7 @@ import {
   parseReferenceGrant,
 } from '#cluster';
 import { gatewayObjects } from '../../src/controller/gateways/gateway-objects.ts';
-import { attach, findBackends, validateListeners, refersTo } from '#gateway';
+import { attachRoute, findBackends, validateListeners, refersTo } from '#gateway';
 import type { KubeObject } from '#kube';
 import { blocksOf } from '../docs/pages.ts';
 
@@ -69,7 +69,7 @@ it('every Gateway that people copy is served, and every route has its backends',
         // Namespaces have the name of their team as a label, or the one that is asked for.
         const labelsOf = (namespace: string) => ({ team: namespace });
         const options = { listeners: validateListeners(gateway, rules), labelsOf };
-        assert.equal(attach(route, parent, gateway, options).kind, 'attached', route.name);
+        assert.equal(attachRoute(route, parent, gateway, options).kind, 'attached', route.name);
       }
       for (const backend of findBackends(route, lookup)) assert.equal(backend.kind, 'found', route.name);
     }

@@ -11,7 +11,7 @@ import { findRejectedCertificates } from '../../src/l7/switch/haproxy/certificat
 import { readText } from '#runtime';
 import { switchFolderOf } from '../../src/l7/switch/haproxy/files.ts';
 import { HaproxyProcess } from '../../src/l7/switch/haproxy/haproxy-process.ts';
-import { finishHaproxy, runSwitch, type RunningSwitch } from '#switch';
+import { stopHaproxyGracefully, runSwitch, type RunningSwitch } from '#switch';
 import { RecordingLogger } from '../unit/lib/kube/objects.ts';
 import { productFile } from '../lab/director-process.ts';
 import { until } from '../support/until.ts';
@@ -110,7 +110,7 @@ it('a hook that was killed while HAProxy finished does not keep the next one fro
   const master = readMaster();
   // An uninstall removes the routes and the pod at once. A master that reloads ignores the signal to stop.
   new HaproxyProcess(folder, '').reload();
-  void finishHaproxy(stateDirectory, { delayMs: 0, timers: systemTimers });
+  void stopHaproxyGracefully(stateDirectory, { delayMs: 0, timers: systemTimers });
   await until('the master has ended', () => hasEnded(master));
   running = await runSwitch(options);
   await until('it leads to the third', () => leadsTo('third'));
@@ -136,7 +136,7 @@ it('a denied signal is reported, and the reload follows once it is allowed', asy
     (await running.report()).problems.join().includes('SIGUSR2 cannot be sent to haproxy (EACCES)');
   await until('it says so', isReported);
   await assert.rejects(
-    finishHaproxy(stateDirectory, { delayMs: 0, timers: systemTimers }),
+    stopHaproxyGracefully(stateDirectory, { delayMs: 0, timers: systemTimers }),
     /SIGUSR1 cannot be sent/,
   );
   assert.ok(running.isReady && (await leadsTo('allowed')));

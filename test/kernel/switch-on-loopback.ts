@@ -75,7 +75,7 @@ export class LoopbackSwitch {
     await this.running.stop(true);
     for (const folder of [this.manifestFolder, this.stateDirectory]) rmSync(folder, { recursive: true });
     assert.equal(
-      this.running.resyncWrites,
+      this.running.resyncRepairs,
       0,
       'the L7 switch missed a change, and only a resync repaired it',
     );

@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import type { HttpRouteResource, Resource } from '#api';
 import type { Timers } from '#base';
 import { groupResources } from '#manifests';
-import { finishHaproxy } from '../../src/l7/switch/finish-haproxy.ts';
+import { stopHaproxyGracefully } from '../../src/l7/switch/finish-haproxy.ts';
 import type { BackendAllocation } from '../../src/l7/switch/desired/backend-allocations.ts';
 import { translateFolder } from '../../src/l7/switch/folder/translate-folder.ts';
 import type { DesiredSwitchState } from '../../src/l7/switch/desired/desired-state.ts';
@@ -135,7 +135,7 @@ export class SwitchRig {
 
   /** HAProxy answers its last requests. Returns when it has ended. */
   finish(): Promise<void> {
-    return finishHaproxy(this.#folder, { delayMs: 0, timers });
+    return stopHaproxyGracefully(this.#folder, { delayMs: 0, timers });
   }
 
   /** @param count of real servers, `server-1` and so on */

@@ -16,7 +16,7 @@ import { sessionSecretsFormat } from '../../src/l7/switch/cluster/session-secret
 import { allocationsFormat } from '../../src/l7/switch/haproxy/files.ts';
 import { savedRoutesFormat } from '../../src/l7/switch/saved-routes.ts';
 import { drainsFormat } from '../../src/l7/switch/server-drains.ts';
-import { namesFormat } from '../../src/l7/switch/server-names.ts';
+import { resolvedNamesFormat } from '../../src/l7/switch/server-names.ts';
 import { reportFormat } from '../../src/l7/switch/switch-report.ts';
 
 export const storedFormats: Readonly<Record<string, StoredFormat<unknown>>> = {
@@ -32,7 +32,7 @@ export const storedFormats: Readonly<Record<string, StoredFormat<unknown>>> = {
   },
   'switch/last-good.json': savedRoutesFormat,
   'switch/drains.json': drainsFormat,
-  'switch/names.json': namesFormat,
+  'switch/names.json': resolvedNamesFormat,
   'switch/status.json': reportFormat,
   'switch/current/places.json': allocationsFormat,
   'Secret secrets.json': sessionSecretsFormat,

@@ -253,7 +253,7 @@ function describeSwitch(release: string): void {
     const hasLeftAt = (nowMs: number): boolean => {
       const drains = openAt(nowMs);
       drains.update();
-      return drains.hasLeft('198.51.100.12:80');
+      return drains.hasDrainTimedOut('198.51.100.12:80');
     };
     openAt(sinceMs).markEnded(new Set());
     assert.deepEqual(JSON.parse(copy.read('switch/drains.json')), { schemaVersion: 1, ...before });

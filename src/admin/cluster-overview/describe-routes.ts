@@ -8,7 +8,7 @@ import {
   type ListenerSetRecord,
   type ParentRef,
 } from '#cluster';
-import { backendsReady, shadowedAdvice, shadowedConditionType } from '#gateway';
+import { backendsReady, shadowedRouteMessageEnd, shadowedConditionType } from '#gateway';
 import {
   compareStates,
   findService,
@@ -73,7 +73,7 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
   const { type, reasons } = backendsReady;
   const backendsNotReady = conditionOf(conditions, type, 'False');
   const severity =
-    backendsNotReady === undefined || backendsNotReady.reason === reasons.some ? 'warning' : 'error';
+    backendsNotReady === undefined || backendsNotReady.reason === reasons.someNotReady ? 'warning' : 'error';
   const routeState = stateOfConditions(conditions.filter((condition) => condition.type !== type));
   const isInvalid = backendsNotReady?.reason === reasons.invalid;
   const problems = [
@@ -81,7 +81,7 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
       ? []
       : [
           {
-            ...problemOf(severity, object, { ...backendsNotReady, reason: reasons.none }),
+            ...problemOf(severity, object, { ...backendsNotReady, reason: reasons.noReadyPods }),
             remedy: noPodsRemedy,
           },
         ]),
@@ -110,7 +110,7 @@ function findShadowing(object: ObjectRef, conditions: readonly Condition[]): rea
     conditions.filter(({ type }) => type === shadowedConditionType).length === accepted.length ||
     // A controller of release 0.3.0 does not write the condition Shadowed. It only ends the message of Accepted with a
     // fixed text.
-    accepted.every(({ message }) => message.includes(shadowedAdvice));
+    accepted.every(({ message }) => message.includes(shadowedRouteMessageEnd));
   return first !== undefined && isShadowed
     ? [problemOf('warning', object, { reason: 'Shadowed', message: first.message })]
     : [];

@@ -3,7 +3,13 @@ import type { Logger } from '#base';
 import { connectCluster, type ClusterConnection } from '#cluster';
 import { makeEndpointSecurity } from '#http-server';
 import { systemTimers } from '#kube';
-import { finishHaproxy, openSwitchEndpoint, runSwitch, switchFolderOf, type RunningSwitch } from '#switch';
+import {
+  stopHaproxyGracefully,
+  openSwitchEndpoint,
+  runSwitch,
+  switchFolderOf,
+  type RunningSwitch,
+} from '#switch';
 import {
   UsageError,
   requireOneOf,
@@ -161,7 +167,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
   const stateDirectory = requireString(input, 'state-dir');
   if (input.strings['finish-after'] !== undefined) {
     const delayMs = readNumber(input, 'finish-after') * 1000;
-    await finishHaproxy(stateDirectory, { delayMs, timers: systemTimers });
+    await stopHaproxyGracefully(stateDirectory, { delayMs, timers: systemTimers });
     return 0;
   }
   const quotas = readQuotas(input);
@@ -191,7 +197,7 @@ async function runSwitchCommand(input: CommandInput, io: CommandIo): Promise<num
       timers: systemTimers,
       logger,
       version,
-      running: () => running,
+      getRunningSwitch: () => running,
     }));
   const close = async (): Promise<void> => {
     await endpoint?.close();

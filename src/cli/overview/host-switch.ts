@@ -1,6 +1,6 @@
 import { formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
 import type { Reason } from '#base';
-import { shadowedAdvice } from '#gateway/pure';
+import { shadowedRouteMessageEnd } from '#gateway/pure';
 import {
   compareStates,
   withResponses,
@@ -178,7 +178,12 @@ function listFailing({ object: service, realServers = [] }: ServiceOverview): re
 function parseLegacyProblem(text: string): SwitchProblem {
   const [, location, object, message = text] =
     /^(?:(.+?:\d+:\d+): )?(?:([A-Z]\w+ [\w.-]+\/[\w.-]+): )?(.*)$/s.exec(text) ?? [];
-  return { location, object, message, reason: message.endsWith(shadowedAdvice) ? 'Shadowed' : undefined };
+  return {
+    location,
+    object,
+    message,
+    reason: message.endsWith(shadowedRouteMessageEnd) ? 'Shadowed' : undefined,
+  };
 }
 
 function describeProblem(cause: SwitchProblem, services: readonly ServiceOverview[]): ReportedProblem {

@@ -61,7 +61,13 @@ export function backendsReadyConditions(
 ): readonly DesiredCondition[] {
   const { type, reasons } = backendsReady;
   if (unready.length > 0)
-    return [falseCondition(type, hasDeadRule ? reasons.none : reasons.some, [...unready, effect].join(' '))];
+    return [
+      falseCondition(
+        type,
+        hasDeadRule ? reasons.noReadyPods : reasons.someNotReady,
+        [...unready, effect].join(' '),
+      ),
+    ];
   return hasDeadRule
     ? [falseCondition(type, reasons.invalid, 'A rule has no valid backend; see ResolvedRefs.')]
     : [];

@@ -15,12 +15,12 @@ import {
   findBackendClientCertificate,
   clientValidationOf,
   type AttachedListener,
-  type CertificateRights,
+  type SecretAccessLookups,
 } from '#gateway';
 import { trueCondition, type DesiredCondition } from './own-conditions.ts';
 
-/** `CertificateRights` has the ReferenceGrants and quotas that decide whether a listener may use a Secret. */
-export interface CertificateLookup extends CertificateRights {
+/** `SecretAccessLookups` has the ReferenceGrants and quotas that decide whether a listener may use a Secret. */
+export interface CertificateLookup extends SecretAccessLookups {
   /**
    * The L7 switches' report on certificates, since only they read Secrets. An empty text means that an object is
    * usable, and a missing entry that it has not been checked yet.

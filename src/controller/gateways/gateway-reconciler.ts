@@ -30,12 +30,12 @@ import {
   type Quotas,
 } from '#cluster';
 import {
-  attach,
+  attachRoute,
   findBackends,
   findSnatRemedy,
   keepsClientAddresses,
   isAlreadyAdmitted,
-  isEdited,
+  hasUnobservedEdit,
   isListenerSet,
   lacksPublicAddress,
   validateListeners,
@@ -433,9 +433,12 @@ export class GatewayReconciler {
    * of an edited one (whose status is older than its spec) rank behind those of other Gateways, but only until it has a
    * new status. So that status waits until the routes that no longer fit have been rejected in their own statuses.
    */
-  #canWriteStatus(gateway: GatewayRecord, subject: Parameters<typeof isEdited>[0] = gateway): boolean {
+  #canWriteStatus(
+    gateway: GatewayRecord,
+    subject: Parameters<typeof hasUnobservedEdit>[0] = gateway,
+  ): boolean {
     const rejected = this.#quotas.routesOverQuotaOf(objectKey(gateway))?.keys() ?? [];
-    if (!isEdited(subject)) return true;
+    if (!hasUnobservedEdit(subject)) return true;
     const withSetListeners = gatewayWithListenerSets(gateway, this.#options.kinds);
     return ![...rejected].some((route) => isAlreadyAdmitted(route, withSetListeners));
   }
@@ -607,7 +610,7 @@ export class GatewayReconciler {
       const key = objectKey(gateway);
       if (!this.#winners.isKnown(key)) this.#winners.update(key, this.#listenersOf(gateway));
       const attachment = this.#quotas.applyTo(
-        attach(route, parentRef, gateway, { listeners, labelsOf: namespaceLabelLookup(kinds) }),
+        attachRoute(route, parentRef, gateway, { listeners, labelsOf: namespaceLabelLookup(kinds) }),
         route,
         key,
       );

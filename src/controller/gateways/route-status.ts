@@ -3,7 +3,7 @@ import { gatewayControllerName, type GatewayRecord, type ParentRef, type RoutePa
 import { isEqualJson, objectKey } from '#base';
 import {
   listAppProtocolWarnings,
-  shadowedAdvice,
+  shadowedRouteMessageEnd,
   shadowedConditionType,
   type Attachment,
   type Backend,
@@ -158,7 +158,7 @@ function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: Rejecte
       ? [` It gets no clients of listener ${name}: the older ${winners.get(name)} has them.`]
       : [],
   );
-  const advice = hasClients(parent) ? '' : ` ${shadowedAdvice}`;
+  const advice = hasClients(parent) ? '' : ` ${shadowedRouteMessageEnd}`;
   const note = isGatewayRejected
     ? ` ${parentRef.kind} ${objectKey(parentRef)} is not accepted; see its status.`
     : '';

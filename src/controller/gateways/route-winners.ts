@@ -1,5 +1,5 @@
 import { isEqualJson, objectKey } from '#base';
-import { findShadowed, writtenKindOf, type AttachedListener, type ServedRoute } from '#gateway';
+import { findShadowedRoutes, writtenKindOf, type AttachedListener, type ServedRoute } from '#gateway';
 
 /** By listener name and then by the key of a shadowed route: the route that takes all its clients. */
 type Winners = ReadonlyMap<string, ReadonlyMap<string, string>>;
@@ -42,7 +42,9 @@ export function routeKey(route: ServedRoute): string {
 }
 
 function winnersAt(attached: AttachedListener): ReadonlyMap<string, string> {
-  return new Map([...findShadowed(attached)].map(([route, winner]) => [routeKey(route), routeKey(winner)]));
+  return new Map(
+    [...findShadowedRoutes(attached)].map(([route, winner]) => [routeKey(route), routeKey(winner)]),
+  );
 }
 
 function listWinners(winners: Winners | undefined, route: string): readonly (readonly [string, string])[] {

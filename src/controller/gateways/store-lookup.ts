@@ -25,11 +25,11 @@ import {
   translateIngress,
   validateListeners,
   withListenerSets,
-  attach,
+  attachRoute,
   terminatesTls,
   type Backend,
   type AttachedListener,
-  type ListenerRules,
+  type ListenerContext,
   type ServedRoute,
 } from '#gateway';
 import type { GatewayLookup } from './backend-servers.ts';
@@ -153,7 +153,7 @@ function servedRouteKinds(kinds: TrackedKinds) {
   return kinds.switchServices === undefined ? [kinds.tcpRoutes, kinds.udpRoutes] : routeKinds(kinds);
 }
 
-export function listenerRules({ switchServices }: TrackedKinds): ListenerRules {
+export function listenerRules({ switchServices }: TrackedKinds): ListenerContext {
   return { hasSwitches: switchServices !== undefined };
 }
 
@@ -202,7 +202,10 @@ export function mayEncryptBackends(route: ServedRoute, parent: ParentRef, kinds:
   const gateway = gatewayOfParent(parent, kinds);
   if (gateway === undefined) return false;
   const listeners = validateListeners(gatewayWithListenerSets(gateway, kinds), listenerRules(kinds));
-  const attachment = attach(route, parent, gateway, { listeners, labelsOf: namespaceLabelLookup(kinds) });
+  const attachment = attachRoute(route, parent, gateway, {
+    listeners,
+    labelsOf: namespaceLabelLookup(kinds),
+  });
   return (
     attachment.kind === 'attached' && attachment.listeners.some(({ listener }) => terminatesTls(listener))
   );

@@ -7,12 +7,7 @@ import {
   type ServicePortsRecord,
 } from '#cluster';
 import { isEqualJson } from '#base';
-import {
-  findConflictWinner,
-  validateTlsPolicy,
-  type ProblemOfCaCertificates,
-  type TlsCondition,
-} from '#gateway';
+import { findConflictWinner, validateTlsPolicy, type FindCaProblem, type TlsCondition } from '#gateway';
 import { withConditions } from './own-conditions.ts';
 
 export interface TlsPolicyInput {
@@ -21,7 +16,7 @@ export interface TlsPolicyInput {
   /** All policies that may target one of the same Services. */
   readonly policies: readonly BackendTlsPolicyRecord[];
   /** Returns what the L7 switches report about a ConfigMap with CA certificates. */
-  readonly problemOf: ProblemOfCaCertificates;
+  readonly problemOf: FindCaProblem;
   /** Looks up a Service by name in the policy's namespace. */
   readonly service: (name: string) => ServicePortsRecord | undefined;
   /** RFC 3339 */

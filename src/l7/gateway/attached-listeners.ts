@@ -1,7 +1,7 @@
 import type { GatewayRecord } from '#cluster';
 import {
   admitsNamespace,
-  attach,
+  attachRoute,
   isIngressRoute,
   refersTo,
   type LabelsOf,
@@ -44,7 +44,7 @@ export function attachRoutes(
   for (const route of routes)
     for (const parent of route.parentRefs) {
       if (!refersTo(parent, gateway)) continue;
-      const attachment = attach(route, parent, gateway, { listeners, labelsOf });
+      const attachment = attachRoute(route, parent, gateway, { listeners, labelsOf });
       if (attachment.kind === 'attached')
         for (const validated of attachment.listeners)
           if (canServeAt(route, validated)) routesByListener.get(validated)?.add(route);

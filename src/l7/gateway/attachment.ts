@@ -75,7 +75,7 @@ export function refersTo(
  * Finds the listeners to which one parent reference attaches a route. An invalid listener counts too, because the route
  * is correct and only the Gateway's author can fix the listener.
  */
-export function attach(
+export function attachRoute(
   route: Pick<GatewayRoute, 'kind' | 'namespace'> & { readonly hostnames?: readonly string[] },
   parent: ParentRef,
   gateway: Pick<GatewayRecord, 'namespace' | 'name'>,

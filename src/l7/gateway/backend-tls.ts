@@ -30,7 +30,7 @@ export interface TlsCondition extends Problem {
  * Returns why a ConfigMap has no usable CA certificates, an empty string if it has, or undefined if not known yet.
  * @param key `namespace/name`
  */
-export type ProblemOfCaCertificates = (key: string) => string | undefined;
+export type FindCaProblem = (key: string) => string | undefined;
 
 /** The policy for a port of a Service. @param policies at least those that name the Service */
 export function findTlsPolicy(
@@ -48,7 +48,7 @@ export function findTlsPolicy(
 /** Validates a policy in isolation. The controller reports the result in its status, and L7 switches apply it. */
 export function validateTlsPolicy(
   policy: BackendTlsPolicyRecord,
-  problemOf: ProblemOfCaCertificates,
+  problemOf: FindCaProblem,
 ): ValidatedTlsPolicy {
   const { namespace, hostname, caCertificateRefs, wellKnownCaCertificates } = policy;
   const resolved = resolveCaCertificates(policy, problemOf);
@@ -106,7 +106,7 @@ function findUnsupported({
 
 function resolveCaCertificates(
   { namespace, caCertificateRefs }: BackendTlsPolicyRecord,
-  problemOf: ProblemOfCaCertificates,
+  problemOf: FindCaProblem,
 ): TlsCondition {
   const nonConfigMap = caCertificateRefs.find(
     ({ group, kind }) => group !== configMapType.group || kind !== configMapType.kind,

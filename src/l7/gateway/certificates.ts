@@ -31,7 +31,7 @@ type CertificateHolder = Pick<GatewayRecord, 'namespace' | 'name' | 'createdAt' 
  * What decides whether a listener may use a Secret: ReferenceGrants, and the quota of certificates that the Gateways of
  * a namespace share.
  */
-export interface CertificateRights {
+export interface SecretAccessLookups {
   readonly grantsOf: (namespace: string) => Iterable<ReferenceGrantRecord>;
   /** Returns all Gateways of a namespace that L7 switches serve. */
   readonly gatewaysOf: (namespace: string) => readonly CertificateHolder[];
@@ -52,7 +52,7 @@ export interface CertificateRights {
 export function findCertificateRefs(
   gateway: CertificateHolder,
   { tls, origin }: Pick<GatewayListener, 'tls' | 'origin'>,
-  { grantsOf, gatewaysOf, listenerSetsOf, isUnlimited = false }: CertificateRights,
+  { grantsOf, gatewaysOf, listenerSetsOf, isUnlimited = false }: SecretAccessLookups,
 ): readonly CertificateRef[] {
   const invalid = (reason: CertificateReason, message: string): CertificateRef => ({
     kind: 'invalid',
@@ -69,7 +69,7 @@ export function findCertificateRefs(
   const { namespace } = holder;
   const { quotas = defaultQuotas } = gateway;
   const withinHolderQuota = listSecretsWithinQuota(holder, quotas);
-  const withinNamespaceQuota = namespaceCertificates(
+  const withinNamespaceQuota = listNamespaceSecrets(
     [...gatewaysOf(namespace), ...(listenerSetsOf?.(namespace) ?? [])],
     quotas,
   );
@@ -96,7 +96,7 @@ export function findCertificateRefs(
 }
 
 /**
- * Caches the result of `namespaceCertificates` under the first Gateway of the list, because every listener needs it.
+ * Caches the result of `listNamespaceSecrets` under the first Gateway of the list, because every listener needs it.
  */
 const namespaceSecretsCache = new WeakMap<
   CertificateHolder,
@@ -104,7 +104,7 @@ const namespaceSecretsCache = new WeakMap<
 >();
 
 /** Returns the Secrets that fit into the certificate quota of a namespace. Those of older Gateways come first. */
-function namespaceCertificates(gateways: readonly CertificateHolder[], quotas: Quotas): ReadonlySet<string> {
+function listNamespaceSecrets(gateways: readonly CertificateHolder[], quotas: Quotas): ReadonlySet<string> {
   const [first] = gateways;
   if (first === undefined) return new Set();
   const cached = namespaceSecretsCache.get(first);

@@ -10,10 +10,10 @@ import {
   type GatewayRecord,
   type ReferredObject,
 } from '#cluster';
-import type { CertificateRights } from './certificates.ts';
+import type { SecretAccessLookups } from './certificates.ts';
 
-type Grants = Pick<CertificateRights, 'grantsOf'>;
-type Owner = Pick<GatewayRecord, 'namespace' | 'tls'>;
+type Grants = Pick<SecretAccessLookups, 'grantsOf'>;
+type ReferringGateway = Pick<GatewayRecord, 'namespace' | 'tls'>;
 type VerifyingListener = Pick<GatewayListener, 'protocol' | 'port'> & Partial<Pick<GatewayListener, 'tls'>>;
 
 /** The `namespace/name` of an object that a Gateway may use, or why it may not. */
@@ -33,7 +33,7 @@ export function clientValidationOf(
 
 /** Resolves the ConfigMaps with which a listener verifies its clients. */
 export function findClientCaRefs(
-  gateway: Owner & Pick<GatewayRecord, 'listeners'>,
+  gateway: ReferringGateway & Pick<GatewayRecord, 'listeners'>,
   listener: VerifyingListener,
   grants: Grants,
 ): readonly ResolvedRef[] {
@@ -63,7 +63,10 @@ export function findClientCaRefs(
 }
 
 /** Resolves the Secret that a Gateway presents to backends, or returns undefined if it names none. */
-export function findBackendClientCertificate(gateway: Owner, grants: Grants): ResolvedRef | undefined {
+export function findBackendClientCertificate(
+  gateway: ReferringGateway,
+  grants: Grants,
+): ResolvedRef | undefined {
   const { ownCertificateRef: ref } = gateway.tls;
   if (ref === undefined) return undefined;
   if (ref.group === secretType.group && ref.kind === secretType.kind)
@@ -72,7 +75,11 @@ export function findBackendClientCertificate(gateway: Owner, grants: Grants): Re
   return { reason: 'InvalidClientCertificateRef', message };
 }
 
-function checkReferenceGrant({ namespace }: Owner, ref: ReferredObject, { grantsOf }: Grants): ResolvedRef {
+function checkReferenceGrant(
+  { namespace }: ReferringGateway,
+  ref: ReferredObject,
+  { grantsOf }: Grants,
+): ResolvedRef {
   const { group, kind } = gatewayType;
   if (mayRefer({ group, kind, namespace }, ref, grantsOf(ref.namespace))) return objectKey(ref);
   const message = `No ReferenceGrant of namespace ${ref.namespace} lets a Gateway of namespace ${namespace} use ${ref.kind} ${ref.name}.`;

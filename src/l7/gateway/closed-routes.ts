@@ -82,9 +82,9 @@ function closeHosts(route: HttpRoute | TlsRoute): HttpRoute | TlsRoute {
 }
 
 /**
- * Drops the conditions of a match, such as its headers or its gRPC method (`call`), and widens a regular expression to
- * the text with which its paths begin. The conditions gave it precedence over other matches. To keep that, it gets a
- * higher `prefixLength`, which is the length by which matches are ordered.
+ * Drops the conditions of a match, such as its headers or its gRPC method (`call`). A regular expression is widened to
+ * the text with which its paths begin (`start`). Matches are ordered by `prefixLength`, so the result gets a higher
+ * one, to keep the precedence that the conditions gave the match.
  */
 function dropConditions({ method, call, headers, queryParams, ...match }: HttpRouteMatch): HttpRouteMatch {
   const unconditional = { ...match, headers: [], queryParams: [] };

@@ -6,7 +6,7 @@
  * same result, and nothing is read or written.
  */
 export {
-  attach,
+  attachRoute,
   isIngressRoute,
   isListenerSet,
   refersTo,
@@ -16,17 +16,12 @@ export {
   type ServedRoute,
 } from './attachment.ts';
 export { attachRoutes, withoutRoutesOverQuota, type AttachedListener } from './attached-listeners.ts';
-export {
-  findTlsPolicy,
-  validateTlsPolicy,
-  type ProblemOfCaCertificates,
-  type TlsCondition,
-} from './backend-tls.ts';
+export { findTlsPolicy, validateTlsPolicy, type FindCaProblem, type TlsCondition } from './backend-tls.ts';
 export { findBackends, listAppProtocolWarnings, type Backend, type BackendLookups } from './backends.ts';
 export { listCertificateWarnings } from './certificate-warnings.ts';
-export { terminatesTls, findCertificateRefs, type CertificateRights } from './certificates.ts';
+export { terminatesTls, findCertificateRefs, type SecretAccessLookups } from './certificates.ts';
 export {
-  reservesHosts,
+  reservesHostnames,
   lacksPublicAddress,
   validateListeners,
   findSnatRemedy,
@@ -35,7 +30,7 @@ export {
   needsSwitch,
   portNameOf,
   type ValidatedListener,
-  type ListenerRules,
+  type ListenerContext,
 } from './listeners.ts';
 export { commonHostnames } from './hostnames.ts';
 export { findIngressClass, ingressController, ingressIndexes, listIngressRoutes } from './ingress-classes.ts';
@@ -43,20 +38,20 @@ export { isServedDespite, reportIngresses, type IngressReport } from './ingress-
 export { translateIngress } from './ingress-routes.ts';
 export { findProxySenderProblem, type ClusterNetworkContext } from './proxy-protocol.ts';
 export { serverCountingFields, listUnappliedSettings } from './request-policy.ts';
-export { backendsReady, shadowedAdvice, shadowedConditionType } from './route-conditions.ts';
+export { backendsReady, shadowedRouteMessageEnd, shadowedConditionType } from './route-conditions.ts';
 export {
   findNamespacesOverQuota,
   findRoutesOverQuota,
   isAlreadyAdmitted,
-  isEdited,
+  hasUnobservedEdit,
   isSurelyWithinQuotas,
-  usageOf,
+  gatewayUsageOf,
   type RoutesOverQuota,
   type GatewayRoutes,
   type GatewayUsage,
 } from './route-limits.ts';
 export { addSizes, measureRoutes, takesAllPaths, type RouteSize } from './route-size.ts';
-export { findShadowed } from './shadowed-routes.ts';
+export { findShadowedRoutes } from './shadowed-routes.ts';
 export { findConflictWinner } from './tls-targets.ts';
 export { findClientCaRefs, findBackendClientCertificate, clientValidationOf } from './client-certificates.ts';
 export { listenerSetOutline, withListenerSets } from './listener-sets.ts';

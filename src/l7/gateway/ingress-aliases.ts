@@ -15,6 +15,8 @@ export function closeAliases(routes: readonly IngressRoute[]): readonly IngressR
   const aliases = routes.find(({ ingress }) => ingress.aliases)?.ingress.aliases ?? [];
   return aliases.flatMap((alias) =>
     routes.flatMap((route): readonly IngressRoute[] => {
+      // A route for HTTP listeners alone has a twin for HTTPS. The route that is made from that twin covers both
+      // protocols.
       if (route.ingress.protocol === 'HTTP') return [];
       const matches = route.rules
         .flatMap((record) => (record.isProtected === true ? (ruleOf(record)?.matches ?? []) : []))

@@ -188,7 +188,7 @@ const fallbackReaders: readonly (readonly [RegExp, AnnotationReader])[] = [
     /^proxy-ssl-/,
     (_value, settings, annotationOf) => {
       settings.needsTls = true;
-      settings.verifiesServers =
+      settings.needsServerVerification =
         !/s$/i.test(annotationOf('backend-protocol') ?? '') ||
         annotationOf('proxy-ssl-secret') !== undefined ||
         /^(?:on|true)$/i.test(annotationOf('proxy-ssl-verify') ?? '');
@@ -207,7 +207,7 @@ export function readAnnotations(
     isGrpc: false,
     needsTls: false,
     isCanary: false,
-    verifiesServers: false,
+    needsServerVerification: false,
     filters: [],
     responseHeaders: [],
   };

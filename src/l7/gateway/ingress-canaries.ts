@@ -1,7 +1,6 @@
 /**
  * Adds the backends of canary Ingresses to the rules of their main Ingresses. A canary has no rule of its own, so each
- * of its requests passes the protections and limits of the main one. The `written` of a rule is the path of the Ingress
- * from which the rule is translated.
+ * of its requests passes the protections and limits of the main one.
  */
 import { objectKey, type Problem } from '#base';
 import {
@@ -54,7 +53,7 @@ function addCanary(
   const problems: Problem[] = [];
   const backendRefs: BackendRef[] = [];
   for (const path of paths) {
-    const main = findMain(path, mains);
+    const main = findMainRule(path, mains);
     const skip = (why: string) =>
       problems.push(
         canaryWarning(`gets no requests for ${route.hostnames.join()}${path.path}, because ${why}`),
@@ -69,14 +68,14 @@ function addCanary(
     const backend = { ...mainBackendSettings, ...path.backend };
     // Flagger and Argo Rollouts also copy the paths of other Services.
     if (backendName(backend) === backendName(main.backend)) continue;
-    const olderCanary = additions.get(main.written)?.canary.ingress;
+    const olderCanary = additions.get(main.ingressPath)?.canary.ingress;
     if (olderCanary !== undefined) {
       skip(`the older canary ${olderCanary} has them`);
       continue;
     }
-    additions.set(main.written, { canary, backend });
+    additions.set(main.ingressPath, { canary, backend });
     backendRefs.push(backend);
-    problems.push(...compareAnnotations(route, main.route));
+    problems.push(...warnOfIgnoredAnnotations(route, main.route));
   }
   return { ...route, backendRefs, ingress: { ...route.ingress, problems } };
 }
@@ -84,11 +83,11 @@ function addCanary(
 /**
  * Finds the rule of a main Ingress for a canary's path. Of several rules with one path, only the oldest gets requests.
  */
-function findMain(
+function findMainRule(
   { path, pathType, backend: { namespace } }: CanaryPath,
   routes: readonly IngressRoute[],
 ):
-  | { readonly route: IngressRoute; readonly written: IngressPathRecord; readonly backend: BackendRef }
+  | { readonly route: IngressRoute; readonly ingressPath: IngressPathRecord; readonly backend: BackendRef }
   | undefined {
   for (const route of routes) {
     const record = route.rules.find(
@@ -96,7 +95,7 @@ function findMain(
     );
     if (record?.kind !== 'supported' || record.ingressPath === undefined) continue;
     const [backend] = record.backendRefs;
-    return backend?.namespace === namespace ? { route, written: record.ingressPath, backend } : undefined;
+    return backend?.namespace === namespace ? { route, ingressPath: record.ingressPath, backend } : undefined;
   }
   return undefined;
 }
@@ -123,7 +122,7 @@ function withCanary(record: HttpRouteRuleRecord, addition: CanaryBackend | undef
  * Warns of each annotation of a canary that differs from its main Ingress. Equal ones need no warning, because Flagger
  * copies all annotations to the canary.
  */
-function compareAnnotations({ ingress }: IngressRoute, main: IngressRoute): readonly Problem[] {
+function warnOfIgnoredAnnotations({ ingress }: IngressRoute, main: IngressRoute): readonly Problem[] {
   return Object.entries(ingress.annotations ?? {})
     .filter(
       ([key, value]) =>

@@ -4,12 +4,12 @@ import {
   advisePermission,
   isTrue,
   nginxPrefix,
-  readCount,
+  readWholeNumber,
   type AnnotationLookup,
   type AnnotationReader,
 } from './ingress-settings.ts';
 
-const defaultTotal = 100;
+const defaultWeightTotal = 100;
 const permissionAdvice = advisePermission('serveCanaries', 'serve-canaries');
 const namePattern = /^[-\w.~]{1,256}$/;
 
@@ -17,9 +17,12 @@ const namePattern = /^[-\w.~]{1,256}$/;
 const checks: Readonly<
   Record<string, (value: string, annotationOf: AnnotationLookup) => string | undefined>
 > = {
-  'canary-weight': (value) => (readCount(value) === undefined ? 'it must be a whole number' : undefined),
+  'canary-weight': (value) =>
+    readWholeNumber(value) === undefined ? 'it must be a whole number' : undefined,
   'canary-weight-total': (value) =>
-    (readCount(value) ?? 0) < defaultTotal ? `it must be a whole number from ${defaultTotal}` : undefined,
+    (readWholeNumber(value) ?? 0) < defaultWeightTotal
+      ? `it must be a whole number from ${defaultWeightTotal}`
+      : undefined,
   'canary-by-header': (value) => (namePattern.test(value) ? undefined : 'it must be the name of a header'),
   'canary-by-cookie': (value) => (namePattern.test(value) ? undefined : 'it must be the name of a cookie'),
   'canary-by-header-value': (value, annotationOf) => {
@@ -50,7 +53,7 @@ export const canaryReaders: Readonly<Record<string, AnnotationReader>> = {
         ? annotation
         : undefined;
     };
-    const total = Number(validAnnotationOf('canary-weight-total') ?? defaultTotal);
+    const total = Number(validAnnotationOf('canary-weight-total') ?? defaultWeightTotal);
     const weight = Math.min(Number(validAnnotationOf('canary-weight') ?? 0), total);
     settings.canary = {
       tests: [...listHeaderTests(annotationOf, validAnnotationOf), ...listCookieTests(validAnnotationOf)],

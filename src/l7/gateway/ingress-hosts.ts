@@ -40,13 +40,13 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     problems: new Map<IngressRoute, Problem>(),
   }));
   // A host has one owner on all ports, so that nobody serves by HTTP what another serves by HTTPS.
-  const rankOf = rankReservations(listeners, admits);
+  const reservationRankOf = rankReservations(listeners, admits);
   const hostUses = states
     .flatMap((state) => state.attached.routes.map((route) => ({ state, route })))
     .flatMap(({ state, route }) => {
       if (!('hostnames' in route) || (!isIngressRoute(route) && onlyRedirectsToHttps(route))) return [];
       const hosts = commonHostnames(state.attached.listener.hostname, route.hostnames);
-      return hosts.map((host) => ({ state, route, host, rank: rankOf(host, route.namespace) }));
+      return hosts.map((host) => ({ state, route, host, rank: reservationRankOf(host, route.namespace) }));
     })
     .toSorted((a, b) => b.rank - a.rank || compareAge(a.route, b.route));
   const owners = new HostOwners();
@@ -54,7 +54,10 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     const owner = owners.find(host);
     const isForeign = owner !== undefined && owner.namespace !== route.namespace;
     const isShared =
-      isForeign && sharesHosts(route) && !owner.isExclusive && rank >= rankOf(host, owner.namespace);
+      isForeign &&
+      sharesHosts(route) &&
+      !owner.isExclusive &&
+      rank >= reservationRankOf(host, owner.namespace);
     if (isIngressRoute(route) && isForeign && !isShared) {
       state.rejectedRoutes.add(route);
       state.problems.set(route, describeTakenHost(route, host));
@@ -66,12 +69,13 @@ export function admitIngresses<Listener extends ListenerRoutes>(
     const { namespace, ingress } = route;
     if (ingress.secretName === undefined) continue;
     const secret = objectKey({ namespace, name: ingress.secretName });
-    const why = owners.admitCertificate(host, route, secret, quotas.namespace.certificates);
-    if (why === undefined) state.secrets.set(secret, [...new Set(state.secrets.get(secret)).add(host)]);
+    const rejectionText = owners.admitCertificate(host, route, secret, quotas.namespace.certificates);
+    if (rejectionText === undefined)
+      state.secrets.set(secret, [...new Set(state.secrets.get(secret)).add(host)]);
     else
       state.problems.set(route, {
         reason: 'CertificateUnused',
-        message: `Secret ${secret} is not used${why}`,
+        message: `Secret ${secret} is not used${rejectionText}`,
       });
   }
   return states.map(({ attached, rejectedRoutes, secrets, problems }) => ({
@@ -195,8 +199,8 @@ class HostOwners {
 }
 
 /**
- * A route that only redirects to HTTPS owns no host, because it usually covers the hosts of all tenants and serves none
- * of them.
+ * Whether a route only redirects to HTTPS. Such a route owns no host, because it usually covers the hosts of all
+ * tenants and serves none of them.
  */
 function onlyRedirectsToHttps(route: ServedRoute): boolean {
   const isToHttps = (record: HttpRoute['rules'][number]) =>

@@ -5,7 +5,7 @@ import {
   isTrue,
   cidrListRequirement,
   readCidrs,
-  readCount,
+  readWholeNumber,
   type AnnotationEffect,
   type AnnotationLookup,
   type AnnotationReader,
@@ -31,7 +31,7 @@ export const limitReaders: Readonly<Record<string, AnnotationReader>> = {
   'limit-rps': rateReader('second'),
   'limit-rpm': rateReader('minute'),
   'limit-burst-multiplier': (...input) =>
-    readCount(input[0])
+    readWholeNumber(input[0])
       ? warnIfUnenforceable(...input)
       : { warns: `has no effect: it must be a whole number from 1, so ${defaultBurstMultiplier} applies` },
   'limit-allowlist': checkExemptions,
@@ -66,7 +66,7 @@ function checkExemptions(...input: Parameters<AnnotationReader>): AnnotationEffe
 
 function rateReader(per: RequestRate['per']): AnnotationReader {
   return (value, settings, annotationOf, context) => {
-    const requests = readCount(value);
+    const requests = readWholeNumber(value);
     if (requests === 0) return undefined;
     if (requests === undefined) return warnOfLostProtection('it must be a whole number');
     const warning = warnIfUnenforceable(value, settings, annotationOf, context);
@@ -77,7 +77,8 @@ function rateReader(per: RequestRate['per']): AnnotationReader {
     // a client that should be exempt.
     const exempt = readExemptions(annotationOf);
     if (exempt === undefined) return warnOfLostProtection('the list of its exempt clients is malformed');
-    const burst = requests * (readCount(annotationOf('limit-burst-multiplier')) || defaultBurstMultiplier);
+    const burst =
+      requests * (readWholeNumber(annotationOf('limit-burst-multiplier')) || defaultBurstMultiplier);
     settings.rateLimit = { rates: [{ requests, per, burst }, ...(settings.rateLimit?.rates ?? [])], exempt };
     return undefined;
   };

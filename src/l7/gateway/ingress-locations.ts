@@ -9,7 +9,7 @@ import { matchRegexLocation, matchTextLocation, splitPattern, type PathMatch } f
 
 export interface Location {
   /** The path of an Ingress from which the location is generated. */
-  readonly owner: IngressPathRecord;
+  readonly ingressPath: IngressPathRecord;
   /** The path or pattern that follows the word `location` in nginx's configuration. */
   readonly text: string;
   /** Our equivalent of the location. It matches all requests of the location, and seldom others. */
@@ -24,8 +24,8 @@ export class Locations {
    * If one path of a host is a regular expression, ingress-nginx makes all its paths regular expressions that ignore
    * case, even exact ones.
    */
-  readonly arePatterns: boolean;
-  readonly #byOwner: ReadonlyMap<IngressPathRecord, readonly Location[]>;
+  readonly areAllRegexes: boolean;
+  readonly #byIngressPath: ReadonlyMap<IngressPathRecord, readonly Location[]>;
   /** By the text with which all request paths of a location begin. */
   readonly #byStart: ReadonlyMap<string, readonly Location[]>;
 
@@ -39,9 +39,9 @@ export class Locations {
     );
     const arePatterns = uniquePaths.some(({ isPattern }) => isPattern);
     const all = uniquePaths
-      .flatMap((owner) =>
-        listTexts(owner, exactPaths).map(([text, isExact]) => ({
-          owner,
+      .flatMap((ingressPath) =>
+        listTexts(ingressPath, exactPaths).map(([text, isExact]) => ({
+          ingressPath,
           text,
           isExact: isExact && !arePatterns,
         })),
@@ -60,18 +60,18 @@ export class Locations {
           ? matchRegexLocation(location.text)
           : matchTextLocation(location.text || '/', location.isExact),
       }));
-    this.arePatterns = arePatterns;
-    this.#byOwner = Map.groupBy(all, ({ owner }) => owner);
+    this.areAllRegexes = arePatterns;
+    this.#byIngressPath = Map.groupBy(all, ({ ingressPath }) => ingressPath);
     this.#byStart = Map.groupBy(all, ({ match }) => this.foldCase(match.start ?? match.path.value));
   }
 
   /** Returns the locations of a path, or none if the path repeats an older one. */
   of(path: IngressPathRecord): readonly Location[] {
-    return this.#byOwner.get(path) ?? [];
+    return this.#byIngressPath.get(path) ?? [];
   }
 
   foldCase(path: string): string {
-    return this.arePatterns ? path.toLowerCase() : path;
+    return this.areAllRegexes ? path.toLowerCase() : path;
   }
 
   /**
@@ -80,7 +80,7 @@ export class Locations {
    */
   choose(requestPath: string): Location | undefined {
     const path = this.foldCase(requestPath);
-    if (!this.arePatterns && !this.#byStart.has(path) && this.#byStart.has(`${path}/`)) return undefined;
+    if (!this.areAllRegexes && !this.#byStart.has(path) && this.#byStart.has(`${path}/`)) return undefined;
     return Array.from({ length: path.length }, (_, last) => this.#byStart.get(path.slice(0, last + 1)) ?? [])
       .flat()
       .toSorted((a, b) => b.rank - a.rank)
@@ -102,8 +102,8 @@ export class Locations {
   }
 
   /** Whether nginx reads a path as a regular expression, and the path has special characters. */
-  isExpression({ path }: IngressPathRecord): boolean {
-    return this.arePatterns && splitPattern(path)?.ending !== '';
+  hasRegexSyntax({ path }: IngressPathRecord): boolean {
+    return this.areAllRegexes && splitPattern(path)?.ending !== '';
   }
 }
 

@@ -13,11 +13,11 @@ interface RankedPath {
   readonly rank: number;
 }
 
-interface MeasuredPath extends RankedPath {
+interface ComparablePath extends RankedPath {
   /** The length by which the L7 switch orders the path. */
   readonly length: number;
-  /** The text with which all its requests begin. */
-  readonly start: string;
+  /** The text with which the path of every matching request begins. */
+  readonly requestPrefix: string;
   /** Whether it also matches in other letter cases, only because its host ignores case. */
   readonly matchesOtherCases: boolean;
 }
@@ -34,7 +34,7 @@ export function describeOverlaps(
   ignoresCase: boolean,
 ): ReadonlyMap<IngressPathRecord, string> {
   const longestFirst = paths
-    .flatMap((path) => measure(path, ignoresCase) ?? [])
+    .flatMap((path) => toComparablePath(path, ignoresCase) ?? [])
     .toSorted((a, b) => b.length - a.length);
   const protectedPaths = [...longestFirst.entries()].filter(([, { path }]) => path.isProtected);
   const warnings = new Map<IngressPathRecord, string>();
@@ -54,7 +54,7 @@ export function describeOverlaps(
   return warnings;
 }
 
-function measure({ path, rank }: RankedPath, ignoresCase: boolean): MeasuredPath | undefined {
+function toComparablePath({ path, rank }: RankedPath, ignoresCase: boolean): ComparablePath | undefined {
   const { match } = path;
   if (match === undefined || isAcmeChallenge(path)) return undefined;
   const isPattern = match.path.type === 'RegularExpression';
@@ -64,14 +64,14 @@ function measure({ path, rank }: RankedPath, ignoresCase: boolean): MeasuredPath
   // `failingPrefix` is set if the path is protected but not supported, so that its requests must fail.
   if (path.failingPrefix !== undefined) length = specialLengths.unsupported;
   const matchesOtherCases = ignoresCase && !isPattern && /[a-z]/i.test(start);
-  return { path, rank, length, matchesOtherCases, start: ignoresCase ? start.toLowerCase() : start };
+  return { path, rank, length, matchesOtherCases, requestPrefix: ignoresCase ? start.toLowerCase() : start };
 }
 
-function mayOverlap(a: MeasuredPath, b: MeasuredPath): boolean {
-  const includes = (outer: MeasuredPath, inner: MeasuredPath): boolean =>
+function mayOverlap(a: ComparablePath, b: ComparablePath): boolean {
+  const includes = (outer: ComparablePath, inner: ComparablePath): boolean =>
     outer.length === specialLengths.exact
       ? inner.length === specialLengths.exact &&
         inner.path.path.toLowerCase() === outer.path.path.toLowerCase()
-      : inner.start.startsWith(outer.start);
+      : inner.requestPrefix.startsWith(outer.requestPrefix);
   return includes(a, b) || includes(b, a);
 }

@@ -9,7 +9,7 @@ import { clientValidationOf } from './client-certificates.ts';
 import { commonHostnames, matchingHostPatterns } from './hostnames.ts';
 import type { IngressAdmission } from './ingress-hosts.ts';
 import { isAcmeChallenge } from './ingress-paths.ts';
-import { reservesHosts, type ValidatedListener } from './listeners.ts';
+import { reservesHostnames, type ValidatedListener } from './listeners.ts';
 
 interface ListenerRoutes extends ValidatedListener {
   readonly routes: readonly ServedRoute[];
@@ -33,7 +33,7 @@ export function admitPassthrough(
       listeners
         // A listener reserves its hosts if it is valid, or if it serves nobody only because we cannot apply its
         // protection.
-        .filter(reservesHosts)
+        .filter(reservesHostnames)
         .flatMap(({ listener: { port, hostname = '*' } }) => (port === listener.port ? hostname : [])),
     );
     const hostUses = routes
@@ -70,8 +70,8 @@ export function admitPassthrough(
 
 /**
  * Whether the route only serves ACME challenges, and has no annotation that makes other paths of the host fail
- * (`hostClosure`). cert-manager adds an Ingress for the challenges at each renewal. It needs only HTTP, so it does not
- * prevent passthrough. The `ingressPath` of a rule is the path of the Ingress that it comes from.
+ * (`hostClosure`). cert-manager adds such an Ingress at each renewal. It needs only HTTP, so it does not prevent
+ * passthrough.
  */
 function isAcmeSolver(route: ServedRoute): boolean {
   return (

@@ -1,6 +1,6 @@
 /**
- * Translates one path of an Ingress into a route match: either by the meaning of its `pathType`, or for all requests
- * that nginx would give it.
+ * Which request paths a route matches. This file translates one path of an Ingress into such a match, either by the
+ * meaning of its `pathType`, or so that it covers all requests that nginx would send to that path.
  */
 import { findPatternProblem, isRoutePath, type HttpRouteMatch } from '#api';
 import type { IngressPath } from '#cluster';
@@ -104,7 +104,8 @@ export function startOfPattern(pattern: string): string {
 }
 
 /**
- * Against other matches, a regular expression counts as a path prefix that is as long as the path that the user wrote.
+ * Returns the match for a regular expression. For its precedence over other matches, it counts as a path prefix that is
+ * as long as the path that the user wrote.
  */
 function matchPattern(value: string, writtenPath: string): PathMatch {
   return { path: { type: 'RegularExpression', value }, prefixLength: writtenPath.length };

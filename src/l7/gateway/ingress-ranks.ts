@@ -6,8 +6,8 @@
  * The L7 switch orders the matches of a host in two ways: by this rank, which follows nginx, and by length, as the
  * Gateway API does. A match with `onlyBy` counts in only one of the two orders.
  *
- * The `ingressPath` of a rule is its path as the user wrote it. The `start` of a match is the text with which all its
- * request paths begin.
+ * A `IngressPathRecord` is a path as the user wrote it in the Ingress. The `start` of a match is the text with which
+ * all its request paths begin.
  */
 import { compareText, isSameList, memoizeWith, objectKey, type Problem } from '#base';
 import { ruleOf, type HttpRouteRuleRecord, type IngressPathRecord } from '#cluster';
@@ -36,9 +36,9 @@ const ranks = { exact: 1e6, takenExact: 3e6, appRoot: 4e6, closed: 5e6, challeng
 const rankIncrement = 2 ** -20;
 
 /** Unchanged hosts must keep the identity of their routes, because quotas and translations are cached by it. */
-const joinHostCached = memoizeWith(
+const mergeHostCached = memoizeWith(
   (_oldest: IngressRoute, all: readonly IngressRoute[]) =>
-    joinCanaries(joinHost(all.filter((route) => !isCanary(route))), all.filter(isCanary)),
+    joinCanaries(mergeHostRoutes(all.filter((route) => !isCanary(route))), all.filter(isCanary)),
   isSameList,
 );
 
@@ -54,7 +54,7 @@ export function joinIngresses(
     const oldestFirst = unordered.toSorted(compareAge);
     const [first] = oldestFirst;
     if (first === undefined) return [];
-    const joined = joinHostCached(first, oldestFirst);
+    const joined = mergeHostCached(first, oldestFirst);
     // As in ingress-nginx, a host wins against an alias.
     return joined.filter(
       ({ ingress, hostnames }) => ingress.isAlias !== true || !servedHosts.has(hostnames.join()),
@@ -62,7 +62,7 @@ export function joinIngresses(
   });
 }
 
-function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
+function mergeHostRoutes(routes: readonly IngressRoute[]): readonly IngressRoute[] {
   const paths = [
     ...new Set(routes.flatMap(({ rules }) => rules.flatMap(({ ingressPath }) => ingressPath ?? []))),
   ];
@@ -101,8 +101,8 @@ function joinHost(routes: readonly IngressRoute[]): readonly IngressRoute[] {
 
 const rootMatch: PathMatch = { path: { type: 'Exact', value: '/' }, rank: ranks.appRoot };
 /**
- * The matches for the redirect of `app-root`. It reaches no server and so bypasses no protection, and comes first both
- * by rank and by length.
+ * The matches for the redirect of `app-root`. They come first both by rank and by length. That bypasses no protection,
+ * because a redirect reaches no server.
  */
 const appRootMatches: readonly PathMatch[] = [
   rootMatch,
@@ -155,7 +155,7 @@ class HostPaths {
   }
 
   get ignoresCase(): boolean {
-    return this.#locations.arePatterns;
+    return this.#locations.areAllRegexes;
   }
 
   matchesOf(path: IngressPathRecord): readonly PathMatch[] {
@@ -216,20 +216,21 @@ class HostPaths {
     const { match } = path;
     if (!path.isProtected || path.pathType === 'Default' || match?.path.type !== 'PathPrefix') return;
     const prefix = prefixOf(match);
-    // `owner` is the path whose nginx location gets a sample request below the prefix.
-    const { owner } = this.#locations.choose(`${prefix}/x`) ?? {};
-    if (owner?.match === undefined || owner.isProtected) return;
+    // `ingressPath` is the path whose nginx location gets a sample request below the prefix.
+    const { ingressPath } = this.#locations.choose(`${prefix}/x`) ?? {};
+    if (ingressPath?.match === undefined || ingressPath.isProtected) return;
     const lengthDifference =
-      (owner.match.prefixLength ?? prefixOf(owner.match).length) - (match.prefixLength ?? prefix.length);
+      (ingressPath.match.prefixLength ?? prefixOf(ingressPath.match).length) -
+      (match.prefixLength ?? prefix.length);
     if (
       lengthDifference < 0 ||
-      (lengthDifference === 0 && oldestFirst.indexOf(owner) > oldestFirst.indexOf(path))
+      (lengthDifference === 0 && oldestFirst.indexOf(ingressPath) > oldestFirst.indexOf(path))
     )
       return;
-    if (owner.match.path.type !== 'RegularExpression' && prefixOf(owner.match) !== prefix) return;
+    if (ingressPath.match.path.type !== 'RegularExpression' && prefixOf(ingressPath.match) !== prefix) return;
     this.#differences.set(
       path,
-      `loses requests such as ${prefix}/x to the open path ${owner.path}, so its protection does not apply to them`,
+      `loses requests such as ${prefix}/x to the open path ${ingressPath.path}, so its protection does not apply to them`,
     );
   }
 
@@ -254,7 +255,7 @@ class HostPaths {
   #describeWiderLocation(path: IngressPathRecord): string {
     const { type, value } = path.match?.path ?? {};
     if (type === 'RegularExpression' || /[^-\w/.~]/.test(value ?? ''))
-      return this.#locations.isExpression(path) && type !== 'RegularExpression'
+      return this.#locations.hasRegexSyntax(path) && type !== 'RegularExpression'
         ? 'is plain text here, but a pattern in ingress-nginx; set the annotation use-regex'
         : 'matches only from the beginning of a path, and no escaped punctuation; ingress-nginx matches more';
     return `matches only ${type === 'Exact' ? 'itself' : 'whole segments'} here; in ingress-nginx it may also match ${value}x`;
@@ -274,20 +275,25 @@ class HostPaths {
         : [`${prefixOf(pathMatch)}/`, prefixOf(pathMatch) || '/'];
     });
     for (const requestPath of new Set(shortestPaths)) {
-      const { owner } = this.#locations.choose(requestPath) ?? {};
-      if (owner === path) continue;
+      const { ingressPath } = this.#locations.choose(requestPath) ?? {};
+      if (ingressPath === path) continue;
       const exact: PathMatch = {
         path: { type: 'Exact', value: requestPath },
         prefixLength: prefixOf(match).length,
       };
-      if (owner?.isProtected === true) this.#matches.get(owner)?.push({ ...exact, rank: ranks.takenExact });
-      if (owner?.match?.path.type === 'Exact' && owner.path === requestPath && match.path.type !== 'Exact')
+      if (ingressPath?.isProtected === true)
+        this.#matches.get(ingressPath)?.push({ ...exact, rank: ranks.takenExact });
+      if (
+        ingressPath?.match?.path.type === 'Exact' &&
+        ingressPath.path === requestPath &&
+        match.path.type !== 'Exact'
+      )
         continue;
       this.#differences.set(
         path,
-        owner?.isProtected === true
-          ? `loses requests for ${requestPath} to the protected path ${owner.path}, as in ingress-nginx`
-          : `matches ${requestPath} here, which ingress-nginx ${owner ? `gives to the path ${owner.path}` : 'redirects or does not find'}`,
+        ingressPath?.isProtected === true
+          ? `loses requests for ${requestPath} to the protected path ${ingressPath.path}, as in ingress-nginx`
+          : `matches ${requestPath} here, which ingress-nginx ${ingressPath ? `gives to the path ${ingressPath.path}` : 'redirects or does not find'}`,
       );
     }
   }

@@ -14,8 +14,8 @@ export interface IngressReport {
   readonly secrets: readonly string[];
   readonly problems: readonly Problem[];
   /**
-   * Set for a canary Ingress, which takes a part of the requests of another, its main Ingress. These are its routes,
-   * with the backends that depend on the main one.
+   * Set only for a canary Ingress, which takes a part of the requests of another Ingress, the main one. It lists the
+   * canary's routes, whose backends depend on the main Ingress.
    */
   readonly canaries?: readonly IngressRoute[];
 }
@@ -34,8 +34,8 @@ export function isServedDespite({ reason }: Pick<Problem, 'reason'>): boolean {
 
 /**
  * Reports for each Ingress whether a Gateway serves it, and its problems.
- * @param routes all that name the Gateway
- * @param listeners with their routes before the quotas are applied
+ * @param routes all routes that name the Gateway as their parent
+ * @param listeners the Gateway's listeners, with the routes that are attached to them before quotas are applied
  * @param routesOverQuota the routes that exceed a quota
  * @returns the reports by the `namespace/name` of each Ingress that has routes
  */

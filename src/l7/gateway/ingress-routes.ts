@@ -185,6 +185,8 @@ class IngressTranslator {
     paths: readonly Path[],
     position: IngressOrigin,
   ): readonly IngressRoute[] {
+    // `hostClosure` is set if an unsupported annotation may protect paths of the whole host. Those paths are then
+    // closed for all Ingresses of the host.
     const { redirectsToHttps, hostClosure, aliases } = this.#settings;
     const tls = this.#tlsOf(host);
     const origin = {
@@ -261,7 +263,7 @@ class IngressTranslator {
   #appRootRules(headers: Headers): readonly Rule[] {
     const { appRoot } = this.#settings;
     if (appRoot === undefined || this.#isClosed) return [];
-    const behaviour = this.#applyTarget('app-root', '/', translateRedirect(appRoot, 302));
+    const behaviour = this.#applyRewriteOrRedirect('app-root', '/', translateRedirect(appRoot, 302));
     return [makeRule([{ path: { type: 'Exact', value: '/' }, headers, queryParams: [] }], behaviour ?? {})];
   }
 
@@ -309,12 +311,12 @@ class IngressTranslator {
     const backendRefs = backend ? [this.#refTo(backend)] : [];
     if (isAcmeChallenge(written)) return { backendRefs };
     const target = redirect
-      ? this.#applyTarget(
+      ? this.#applyRewriteOrRedirect(
           redirect.annotation,
           path,
           translateRedirect(redirect.url, redirect.status, isPattern ? path : '/'),
         )
-      : this.#applyTarget('rewrite-target', path, translateRewrite(rewriteTarget, written));
+      : this.#applyRewriteOrRedirect('rewrite-target', path, translateRewrite(rewriteTarget, written));
     if (target === undefined) return {};
     const actions = { ...target.actions, ...(responseHeaders.length > 0 && { responseHeaders }) };
     if (redirect ?? actions.redirect) return { ...target, actions };
@@ -322,7 +324,12 @@ class IngressTranslator {
       // The authorization server must see the path that the client has asked for.
       filters: [...(auth ? [auth.filter] : []), ...filters, ...(target.filters ?? [])],
       ...(timeoutSeconds !== undefined && { timeouts: { backendRequest: `${timeoutSeconds}s` } }),
-      actions: { ...actions, ...this.#basicAuth(), ...this.#limits(), ...(isSticky && { isSticky }) },
+      actions: {
+        ...actions,
+        ...this.#basicAuthActions(),
+        ...this.#limitActions(),
+        ...(isSticky && { isSticky }),
+      },
       backendRefs,
       authRefs: this.#authRefs(),
     };
@@ -332,7 +339,7 @@ class IngressTranslator {
    * Turns a translated rewrite or redirect into filters and actions. If it is an error text, reports that and returns
    * undefined.
    */
-  #applyTarget(
+  #applyRewriteOrRedirect(
     annotation: string,
     path: string,
     target: RewriteOrRedirect | string,
@@ -350,18 +357,19 @@ class IngressTranslator {
   }
 
   #refTo({ port, ...target }: IngressBackend): BackendRef {
-    const { needsTls, verifiesServers } = this.#settings;
+    const { needsTls, needsServerVerification } = this.#settings;
     return {
       ...target,
       namespace: this.#ingress.namespace,
       weight: 1,
       ...(typeof port === 'string' ? { port: undefined, portName: port } : { port }),
       ...(needsTls && { needsTls }),
-      ...(needsTls && !verifiesServers && { mayBeUnverified: this.#context.allowsUnverified === true }),
+      ...(needsTls &&
+        !needsServerVerification && { mayBeUnverified: this.#context.allowsUnverified === true }),
     };
   }
 
-  #basicAuth(): HttpRouteRule['actions'] {
+  #basicAuthActions(): HttpRouteRule['actions'] {
     const { basicAuth } = this.#settings;
     return (
       basicAuth && {
@@ -370,7 +378,7 @@ class IngressTranslator {
     );
   }
 
-  #limits(): HttpRouteRule['actions'] {
+  #limitActions(): HttpRouteRule['actions'] {
     const { maxBodyBytes, rateLimit } = this.#settings;
     return {
       ...(maxBodyBytes !== undefined && { maxBodyBytes }),

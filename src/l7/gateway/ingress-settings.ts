@@ -36,7 +36,7 @@ export interface IngressSettings {
   isGrpc: boolean;
   needsTls: boolean;
   /** Whether TLS to its servers needs a BackendTLSPolicy, even if its class allows TLS without verification. */
-  verifiesServers: boolean;
+  needsServerVerification: boolean;
   isCanary: boolean;
   /** Set if the Ingress is a canary, and its class permits canaries. */
   canary?: Omit<Canary, 'ingress'>;
@@ -94,7 +94,7 @@ export function splitList(value: string): readonly string[] {
 }
 
 /** Returns undefined unless the text is a whole number. */
-export function readCount(value: string | undefined): number | undefined {
+export function readWholeNumber(value: string | undefined): number | undefined {
   return /^\+?\d{1,15}$/.test(value ?? '') ? Number(value) : undefined;
 }
 

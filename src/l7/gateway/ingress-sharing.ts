@@ -14,7 +14,8 @@ export interface HostSharingLookups {
 
 /**
  * Groups the routes by Gateway and host. Namespaces that share a host form one group. A route that the Gateway does not
- * admit is grouped only with those of its own namespace, so that it cannot change the ranks of other namespaces' paths.
+ * admit is grouped only with those of its own namespace, so that it cannot change the precedence of other namespaces'
+ * paths.
  */
 export function groupByHost(
   routes: readonly IngressRoute[],

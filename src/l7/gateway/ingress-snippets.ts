@@ -103,14 +103,15 @@ export function findProtectedPrefixes(text: string): readonly string[] {
     if (!allWords.some((word, index) => restrictingDirective.test(word) && !isHarmlessAt(index))) return [];
     const path = name === 'location' ? (words.at(-1) ?? '') : '';
     if (words[0] === '~') return path.startsWith('^') ? startOfPattern(path.slice(1)) : '/';
-    if (words[0] === '~*') return path.startsWith('^') ? listCases(startOfPattern(path.slice(1))) : '/';
+    if (words[0] === '~*')
+      return path.startsWith('^') ? listCasePrefixes(startOfPattern(path.slice(1))) : '/';
     return path.startsWith('@') ? [] : (/^\/[-\w/.~]{0,200}/.exec(path)?.[0] ?? '/');
   });
   return starts === undefined || starts.includes('/') || starts.length > 64 ? ['/'] : [...new Set(starts)];
 }
 
 /** Returns prefixes that cover all letter cases of a text: every spelling of `/ab` begins with `/ab`, `/A` or `/aB`. */
-function listCases(start: string): readonly string[] {
+function listCasePrefixes(start: string): readonly string[] {
   const lower = start.toLowerCase();
   return [
     lower,
@@ -135,13 +136,13 @@ function collectHeaders({ name: directive, words }: Directive, snippet: Snippet)
     !/^(?:-.*|host|connection|upgrade)$/i.test(name) &&
     /^[ -#%-~]{0,4096}$/.test(value);
   // A long Content-Security-Policy is often written on several lines.
-  const lines = words.map((word) => word.replaceAll(/\s+/g, ' ').trim());
-  const [name = '', value = ''] = lines;
+  const singleLineWords = words.map((word) => word.replaceAll(/\s+/g, ' ').trim());
+  const [name = '', value = ''] = singleLineWords;
   if (directive === 'proxy_set_header') {
     snippet.requestHeaders.push({ name, value });
     return words.length === 2 && isFixed({ name, value });
   }
-  const headers = listResponseHeaders(directive, lines);
+  const headers = listResponseHeaders(directive, singleLineWords);
   snippet.responseHeaders.push(...headers);
   return headers.length > 0 && headers.every(isFixed);
 }
@@ -151,6 +152,7 @@ function listResponseHeaders(directive: string, words: readonly string[]): reado
     case 'add_header': {
       const [name = '', value = '', ...flags] = words;
       if (value === '' || !['', 'always'].includes(flags.join())) return [];
+      // Without `always`, nginx adds no header to a response with an error status, and neither does `AddToSuccess`.
       return [{ action: flags.length === 0 ? 'AddToSuccess' : 'Add', name, value }];
     }
     case 'more_set_headers':

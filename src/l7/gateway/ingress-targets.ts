@@ -29,7 +29,8 @@ export function isUrl(template: string): boolean {
 }
 
 /**
- * If `rewrite-target` is not supported, returns the reason as text that continues "The annotation NAME …".
+ * Translates the annotation `rewrite-target`. If its value is not supported, returns the reason as text that continues
+ * "The annotation NAME …".
  * @param written the path of the Ingress as the user wrote it; it is protected if the Ingress restricts its clients,
  * for example by a login
  */
@@ -44,15 +45,15 @@ export function translateRewrite(target: string, written: IngressPathRecord): Re
     filter: { type: 'URLRewrite', urlRewrite: { path: to } },
   });
   if (plainPath.test(target)) return rewriteFilter({ type: 'ReplaceFullPath', replaceFullPath: target });
-  const [, start = '$', group] = /^(.*\/)\$(\d)$/.exec(target) ?? [];
+  const [, targetPrefix = '$', group] = /^(.*\/)\$(\d)$/.exec(target) ?? [];
   // `ending` is the part of the path's regular expression after its literal prefix, and `restGroup` is the number of
   // the group that captures the rest of the path.
   const { restGroup, ending } = splitPattern(path) ?? {};
-  // A protected path gets all that nginx would give it, so `/app/?(.*)` also gets `/apple`. Replacing a prefix of whole
-  // segments cannot rewrite that.
+  // A protected path must match every request that it would match in nginx, so `/app/?(.*)` also matches `/apple`.
+  // `ReplacePrefixMatch` cannot rewrite such a request, because it replaces only whole segments.
   const isBySegments = match?.path.type === 'PathPrefix' && !(isProtected && ending === '/?(.*)');
-  if (isBySegments && Number(group) === restGroup && plainPath.test(start))
-    return rewriteFilter({ type: 'ReplacePrefixMatch', replacePrefixMatch: start });
+  if (isBySegments && Number(group) === restGroup && plainPath.test(targetPrefix))
+    return rewriteFilter({ type: 'ReplacePrefixMatch', replacePrefixMatch: targetPrefix });
   return target.includes('#') ? 'must have no "#"' : withCaptureGroups(target, path, { rewrite: target });
 }
 

@@ -40,9 +40,9 @@ const addListeners = memoizeWith(
 );
 
 /**
- * Reduces the status of a ListenerSet to the condition `Accepted`, so that other changes of the status cause no work.
- * The quotas need its `observedGeneration` to tell whether the ListenerSet was edited; other readers need nothing of
- * the status.
+ * Returns a ListenerSet whose status has only the condition `Accepted`, so that other changes of the status cause no
+ * work. The check of a Gateway's quotas needs that condition's `observedGeneration` to tell whether the ListenerSet was
+ * edited. Other readers need nothing of the status.
  */
 export function listenerSetOutline(set: ListenerSetRecord): ListenerSetRecord {
   const conditions = set.status.conditions.filter(({ type }) => type === 'Accepted');

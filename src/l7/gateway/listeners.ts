@@ -21,7 +21,7 @@ const servedProtocols: Readonly<Record<string, readonly string[]>> = {
 /** The protocols that need an L7 switch to inspect the traffic. Their listeners can share a port. */
 const switchProtocols = ['HTTP', 'HTTPS', 'TLS'];
 
-export interface ListenerRules {
+export interface ListenerContext {
   /** Whether the cluster has L7 switches. */
   readonly hasSwitches: boolean;
 }
@@ -54,9 +54,9 @@ type AddressedGateway = Pick<GatewayRecord, 'annotations'> & {
 type Pools = Parameters<typeof listNodePoolAddresses>[0];
 
 /**
- * Returns the value of the annotation `forwarding` with which a Gateway keeps its client addresses: NAT if it has or
- * will get the address of a node, and otherwise DR. The other of the two methods is rejected for that Gateway, which
- * then keeps using SNAT.
+ * Returns the value of the annotation `forwarding` with which the servers of a Gateway see the addresses of its
+ * clients. That is NAT if the Gateway has or will get the address of a node, and otherwise DR. If the annotation names
+ * the other of the two methods, it is rejected, and the Gateway keeps using SNAT.
  */
 export function clientPreservingMethod({ status }: AddressedGateway, pools: Pools = []): 'NAT' | 'DR' {
   const all = [...pools];
@@ -103,7 +103,7 @@ export function portNameOf({ protocol, port }: Pick<GatewayListener, 'protocol' 
 /** Validates each listener of a Gateway. An invalid one does not affect the others, unless they share its port. */
 export function validateListeners(
   gateway: Pick<GatewayRecord, 'listeners' | 'quotas' | 'addresses' | 'restrictedRoutability'>,
-  rules: ListenerRules,
+  context: ListenerContext,
 ): readonly ValidatedListener[] {
   const { listeners, quotas = defaultQuotas } = gateway;
   // A listener has an `origin` if it comes from a ListenerSet.
@@ -111,11 +111,11 @@ export function validateListeners(
   const listenersByPort = Map.groupBy(ownListeners, portKeyOf);
   const listenerSetAdmission =
     ownListeners.length < listeners.length
-      ? new ListenerSetAdmission(ownListeners, rules, quotas)
+      ? new ListenerSetAdmission(ownListeners, context, quotas)
       : undefined;
   return listeners.map((listener) => {
     const { allowedKinds } = listener;
-    const servedKinds = routeKindsOf(listener, rules).map((kind) => ({ group: gatewayType.group, kind }));
+    const servedKinds = routeKindsOf(listener, context).map((kind) => ({ group: gatewayType.group, kind }));
     const isSupported = ({ group, kind }: RouteKind) =>
       servedKinds.some((servedKind) => servedKind.group === group && servedKind.kind === kind);
     const kinds = allowedKinds.length === 0 ? servedKinds : allowedKinds;
@@ -124,11 +124,11 @@ export function validateListeners(
       supportedKinds: kinds.filter(isSupported),
       hasInvalidKinds: servedKinds.length > 0 && !kinds.every(isSupported),
       problem:
-        problemOfProtocol(listener, rules) ??
+        problemOfProtocol(listener, context) ??
         (listener.origin
           ? listenerSetAdmission?.admit(listener)
-          : problemOfPort(listener, listenersByPort.get(portKeyOf(listener)) ?? [], rules)) ??
-        problemOfProtection(listener, gateway),
+          : problemOfPort(listener, listenersByPort.get(portKeyOf(listener)) ?? [], context)) ??
+        findUnsupportedProtection(listener, gateway),
     };
   });
 }
@@ -148,7 +148,7 @@ export function lacksPublicAddress({
  * A listener serves nobody if it asks for a protection that we cannot apply: filters, or an address of restricted
  * routability.
  */
-function problemOfProtection(
+function findUnsupportedProtection(
   { hasFilters }: GatewayListener,
   gateway: Parameters<typeof lacksPublicAddress>[0],
 ): ListenerProblem | undefined {
@@ -162,11 +162,11 @@ function problemOfProtection(
 }
 
 /**
- * Whether a listener keeps the requests for its hosts from the port's listeners with wider hostnames. A valid listener
- * does, and so does one that serves nobody because we cannot apply its protection. Otherwise a route that is attached
- * to both listeners would serve those clients without that protection.
+ * Whether the requests for a listener's hostname stay with it, and never fall back to a listener of the same port with
+ * a wider hostname. That holds for a valid listener, and for one that serves nobody because we cannot apply its
+ * protection. Otherwise a route that is attached to both listeners would serve those clients without that protection.
  */
-export function reservesHosts({ problem }: ValidatedListener): boolean {
+export function reservesHostnames({ problem }: ValidatedListener): boolean {
   return problem === undefined || problem.reason === 'UnsupportedValue';
 }
 
@@ -178,16 +178,16 @@ export function lacksSwitchFor({ listener, problem }: ValidatedListener, kind: s
 }
 
 /** Returns an empty list if the protocol is not served. */
-function routeKindsOf({ protocol }: GatewayListener, { hasSwitches }: ListenerRules): readonly string[] {
+function routeKindsOf({ protocol }: GatewayListener, { hasSwitches }: ListenerContext): readonly string[] {
   if (!Object.hasOwn(servedProtocols, protocol) || (needsSwitch({ protocol }) && !hasSwitches)) return [];
   return servedProtocols[protocol] ?? [];
 }
 
-function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): ListenerProblem | undefined {
-  if (routeKindsOf(listener, rules).length > 0) return undefined;
+function problemOfProtocol(listener: GatewayListener, context: ListenerContext): ListenerProblem | undefined {
+  if (routeKindsOf(listener, context).length > 0) return undefined;
   const { protocol } = listener;
   const served = Object.keys(servedProtocols).filter(
-    (name) => rules.hasSwitches || !needsSwitch({ protocol: name }),
+    (name) => context.hasSwitches || !needsSwitch({ protocol: name }),
   );
   const why = !needsSwitch(listener) ? '.' : `, which needs the L7 switch. ${enableSwitchAdvice}`;
   return {
@@ -203,9 +203,9 @@ function problemOfProtocol(listener: GatewayListener, rules: ListenerRules): Lis
 function problemOfPort(
   listener: GatewayListener,
   portListeners: readonly GatewayListener[],
-  rules: ListenerRules,
+  context: ListenerContext,
 ): ListenerProblem | undefined {
-  if (portListeners.every((other) => routeKindsOf(other, rules).length === 0)) return undefined;
+  if (portListeners.every((other) => routeKindsOf(other, context).length === 0)) return undefined;
   const others = portListeners.filter((other) => other !== listener);
   const incompatible = others.filter((other) => !canSharePort(listener, other));
   if (incompatible.length > 0) {
@@ -226,31 +226,32 @@ class ListenerSetAdmission {
   readonly #ports = new Map<string, Map<string | undefined, GatewayListener>>();
   readonly #usageByNamespace = new Map<string, { listeners: number; ports: number }>();
   readonly #quotas: Quotas;
-  #count = 0;
+  #listenerCount = 0;
 
-  constructor(gatewayListeners: readonly GatewayListener[], rules: ListenerRules, quotas: Quotas) {
+  constructor(gatewayListeners: readonly GatewayListener[], context: ListenerContext, quotas: Quotas) {
     this.#quotas = quotas;
     for (const listener of gatewayListeners)
-      if (routeKindsOf(listener, rules).length > 0) this.#register(listener);
+      if (routeKindsOf(listener, context).length > 0) this.#register(listener);
   }
 
   admit(listener: GatewayListener): ListenerProblem | undefined {
     const portListeners = this.#ports.get(portKeyOf(listener));
     const [first] = portListeners?.values() ?? [];
     // The other listener may belong to another tenant, so it is not named.
-    const earlier = 'A listener of the Gateway or of an older ListenerSet has';
+    const messageStart = 'A listener of the Gateway or of an older ListenerSet has';
     if (first !== undefined && !canSharePort(listener, first))
       return {
         reason: 'ProtocolConflict',
-        message: `${earlier} port ${listener.port} for ${first.protocol}.`,
+        message: `${messageStart} port ${listener.port} for ${first.protocol}.`,
       };
     if (portListeners?.has(listener.hostname) === true)
-      return { reason: 'HostnameConflict', message: `${earlier} the same port and host name.` };
+      return { reason: 'HostnameConflict', message: `${messageStart} the same port and host name.` };
     const namespace = listener.origin?.set.namespace ?? '';
     const used = this.#usageByNamespace.get(namespace) ?? { listeners: 0, ports: 0 };
     const { namespace: namespaceQuota, gateway: gatewayQuota } = this.#quotas;
     const isPortQuotaUsed = used.ports >= namespaceQuota.addedPorts || this.#ports.size >= gatewayQuota.ports;
-    const isFull = used.listeners >= namespaceQuota.addedListeners || this.#count >= gatewayQuota.listeners;
+    const isFull =
+      used.listeners >= namespaceQuota.addedListeners || this.#listenerCount >= gatewayQuota.listeners;
     if (isFull || (portListeners === undefined && isPortQuotaUsed)) {
       const message =
         `The ListenerSets of a namespace can add ${namespaceQuota.addedListeners} listeners and ` +
@@ -269,7 +270,7 @@ class ListenerSetAdmission {
     const portListeners =
       this.#ports.get(portKeyOf(listener)) ?? new Map<string | undefined, GatewayListener>();
     this.#ports.set(portKeyOf(listener), portListeners.set(listener.hostname, listener));
-    this.#count++;
+    this.#listenerCount++;
   }
 }
 

@@ -1,4 +1,7 @@
-/** The part of `gateway` that pure code may import: certificates, host names, paths, schedulers and targets. */
+/**
+ * The part of `gateway` that pure code may import: certificates, host names, paths, request policies, and the conflicts
+ * between TLS policies.
+ */
 export { isForListener } from './certificate-warnings.ts';
 export { matchingHostPatterns, intersectHostnames } from './hostnames.ts';
 export { countSegments, normalizePath, prefixOf } from './paths.ts';
@@ -11,4 +14,4 @@ export {
   requestFields,
   requestSchedulers,
 } from './request-policy.ts';
-export { shadowedAdvice } from './route-conditions.ts';
+export { shadowedRouteMessageEnd } from './route-conditions.ts';

@@ -27,7 +27,7 @@ export const plainSectionCost = 100;
 const costWithoutServers = 25;
 
 /**
- * Measures the backend sections of a route. Their keys must differ exactly where `weighBackends` of the L7 switch
+ * Measures the backend sections of a route. Their keys must differ exactly where `listWeightedBackends` of the L7 switch
  * creates different backends.
  */
 export const measureBackends = memoize(computeBackends);
@@ -82,13 +82,13 @@ function measureRule(kind: string, rule: HttpRouteRule, refs: readonly BackendRe
     const backendFilters = backendRefs[index]?.filters ?? [];
     const allFilters = [...filters, ...backendFilters];
     const text = JSON.stringify([kind, timeouts, retry, allFilters, actions]);
-    const settingsKey = allFilters.length === 0 ? text : hash('sha256', text, 'base64');
+    const ruleSettingsKey = allFilters.length === 0 ? text : hash('sha256', text, 'base64');
     // A rewrite of the prefix contains the number of segments that it replaces, so each prefix length needs its own
     // section.
     for (const length of allFilters.some(replacesPrefix) ? prefixLengths : [0]) {
-      const section = sectionOf(`${settingsKey} ${length}`, refs[index], allFilters);
+      const section = sectionOf(`${ruleSettingsKey} ${length}`, refs[index], allFilters);
       sections.push({ ...section, cost: section.cost + actionsSize.cost });
-      bytes += sizeOf(filters) + sizeOf(backendFilters) + actionsSize.bytes;
+      bytes += filterBytes(filters) + filterBytes(backendFilters) + actionsSize.bytes;
     }
   }
   return { sections, bytes };
@@ -120,14 +120,14 @@ function measureActions({
 }
 
 function sectionOf(
-  settings: string,
+  settingsKey: string,
   ref: BackendRef | undefined,
   filters: readonly HttpRouteFilter[],
 ): Section {
   return {
-    key: ref === undefined ? settings : `${settings} ${objectKey(ref)}:${ref.port ?? ref.portName}`,
+    key: ref === undefined ? settingsKey : `${settingsKey} ${objectKey(ref)}:${ref.port ?? ref.portName}`,
     cost: filters.reduce(
-      (sum, filter) => sum + countRules(filter),
+      (sum, filter) => sum + countHaproxyRules(filter),
       ref ? plainSectionCost : costWithoutServers,
     ),
     isPerListener: filters.some(({ type }) => type === 'RequestRedirect'),
@@ -138,12 +138,12 @@ function replacesPrefix({ urlRewrite, requestRedirect }: HttpRouteFilter): boole
   return (urlRewrite ?? requestRedirect)?.path?.type === 'ReplacePrefixMatch';
 }
 
-function countRules({ requestHeaderModifier, responseHeaderModifier, cors }: HttpRouteFilter): number {
+function countHaproxyRules({ requestHeaderModifier, responseHeaderModifier, cors }: HttpRouteFilter): number {
   const headers = requestHeaderModifier ?? responseHeaderModifier;
   if (headers !== undefined) return headers.set.length + headers.add.length + headers.remove.length;
   return cors === undefined ? 4 : 20 + cors.allowOrigins.length;
 }
 
-function sizeOf(filters: readonly HttpRouteFilter[]): number {
+function filterBytes(filters: readonly HttpRouteFilter[]): number {
   return filters.length === 0 ? 0 : Buffer.byteLength(JSON.stringify(filters));
 }

@@ -3,9 +3,9 @@ export const backendsReady = {
   type: 'BackendsReady',
   reasons: {
     /** A backend has no ready pod, and all clients of some rule fail. */
-    none: 'NoReadyPods',
+    noReadyPods: 'NoReadyPods',
     /** A backend has no ready pod, but every rule has another one that serves. */
-    some: 'SomeBackendsNotReady',
+    someNotReady: 'SomeBackendsNotReady',
     /** All backends of some rule are invalid. */
     invalid: 'NoValidBackend',
   },
@@ -21,4 +21,4 @@ export const shadowedConditionType = 'Shadowed';
  * The end of the message about a shadowed route. A status that release 0.3.0 wrote has no condition `Shadowed`, so
  * readers recognise such a route by this text.
  */
-export const shadowedAdvice = 'Give it a listener, hostnames or matches of its own.';
+export const shadowedRouteMessageEnd = 'Give it a listener, hostnames or matches of its own.';

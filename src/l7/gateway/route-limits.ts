@@ -20,12 +20,12 @@ import {
 } from './route-size.ts';
 
 /**
- * This file applies the quotas to the routes of all Gateways. They limit the size of the routes in HAProxy: mainly
- * `entries` of its route map, one for each pair of host name and path, and `conditions`, which are matches that need
- * more than that lookup, such as a test of a header.
+ * This file applies the quotas to the routes of all Gateways. The quotas limit the size of the routes in HAProxy:
+ * mainly `entries` of its route map, one for each pair of host name and path, and `conditions`, which are matches that
+ * need more than that lookup, such as a test of a header.
  *
- * A search finds the next route that does not fit, and measures the routes several times. After this many searches, all
- * routes that are not yet admitted are rejected.
+ * One search finds the next route that does not fit, and has to measure the routes several times. So after
+ * `maxSearches` searches, all routes that are not yet admitted are rejected.
  */
 const maxSearches = 16;
 
@@ -130,7 +130,7 @@ export function findNamespacesOverQuota(
 }
 
 function allFit(gateways: readonly GatewayRoutes[], quotas: Quotas): boolean {
-  const usages = gateways.map((gatewayRoutes) => usageOf(gatewayRoutes, quotas));
+  const usages = gateways.map((gatewayRoutes) => gatewayUsageOf(gatewayRoutes, quotas));
   return isSurelyWithinQuotas(usages, usages, quotas);
 }
 
@@ -139,7 +139,7 @@ function gatewayLimits({ gateway, total }: Quotas): Pick<RouteSize, 'entries' | 
   return { entries: total.entries, conditions: gateway.conditions };
 }
 
-export const usageOf = memoizeWith((gatewayRoutes: GatewayRoutes, quotas: Quotas): GatewayUsage => ({
+export const gatewayUsageOf = memoizeWith((gatewayRoutes: GatewayRoutes, quotas: Quotas): GatewayUsage => ({
   size: measureRoutes(gatewayRoutes.listeners, gatewayLimits(quotas)),
   namespaces: new Set(routesOf(gatewayRoutes).map(({ namespace }) => namespace)),
 }));
@@ -170,7 +170,10 @@ export function isSurelyWithinQuotas(
 }
 
 /** Whether the status of a Gateway or ListenerSet is older than its spec. Its routes may then have grown since they were accepted. */
-export function isEdited({ generation, status }: Pick<ListenerSetRecord, 'generation' | 'status'>): boolean {
+export function hasUnobservedEdit({
+  generation,
+  status,
+}: Pick<ListenerSetRecord, 'generation' | 'status'>): boolean {
   return !status.conditions.some(
     (condition) => condition.type === 'Accepted' && condition.observedGeneration === generation,
   );
@@ -330,7 +333,7 @@ function admissionOrderOf(route: ServedRoute, gateway: GatewayRoutes['gateway'])
     );
   if (accepted === undefined) return generation > 1 ? admissionOrder.other : admissionOrder.new;
   if (accepted.observedGeneration !== generation) return admissionOrder.edited;
-  return isEdited(gateway) || ownStatuses.some(({ parent }) => isEdited(parent))
+  return hasUnobservedEdit(gateway) || ownStatuses.some(({ parent }) => hasUnobservedEdit(parent))
     ? admissionOrder.ofEditedGateway
     : admissionOrder.accepted;
 }

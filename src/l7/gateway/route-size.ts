@@ -135,8 +135,8 @@ export function measureRoutes(
 }
 
 /**
- * Measures the `backend` sections of HAProxy's configuration that the routes need, in units of one section without
- * filters.
+ * Measures the `backend` sections of HAProxy's configuration that the routes need. `backends` is their total cost,
+ * where a section without filters counts as 1.
  */
 function measureSections(listeners: readonly { readonly routes: readonly ServedRoute[] }[]): {
   bytes: number;
@@ -179,9 +179,10 @@ function* listEntries(
 }
 
 /**
- * Whether a route has a match for every request to its hostnames. No request then reaches a wider hostname, so a
- * hostname whose routes are all of this kind inherits no paths. One such route would suffice, but then deleting it
- * would add entries, and a quota cannot reject a deletion.
+ * Whether a route has a match for every request to its hostnames. If all routes of a hostname do, it inherits no paths
+ * from wildcard hostnames, because no request could reach them.
+ * One such route would be enough for that. But deleting that route would then add entries to the route map, and a quota
+ * cannot reject a deletion.
  */
 export function takesAllPaths(route: ServedRoute): boolean {
   return (

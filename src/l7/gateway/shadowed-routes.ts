@@ -7,7 +7,10 @@ import { commonHostnames } from './hostnames.ts';
  * Finds the routes of a listener that get no clients, because older routes have everything that they match.
  * @returns for each of them, an older route that has its clients
  */
-export function findShadowed({ listener, routes }: AttachedListener): ReadonlyMap<ServedRoute, ServedRoute> {
+export function findShadowedRoutes({
+  listener,
+  routes,
+}: AttachedListener): ReadonlyMap<ServedRoute, ServedRoute> {
   const shadowed = new Map<ServedRoute, ServedRoute>();
   if (routes.length < 2) return shadowed;
   /** The oldest route for each hostname and match. */

@@ -28,7 +28,7 @@ export class CertificateKeeper {
    * @param desired the certificates of the Secrets, by `NAMESPACE/SECRET`
    * @throws LvsError LVS_SWITCH_UNAVAILABLE
    */
-  review(
+  findRejected(
     desired: ReadonlyMap<string, UsedCertificate>,
     nowMs: number,
   ): ReadonlyMap<string, RejectedCertificate> {

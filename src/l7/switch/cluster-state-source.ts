@@ -21,7 +21,7 @@ import {
   findCertificateWarnings,
   findClientCas,
   findPasswordSecrets,
-  findSecrets,
+  findCertificateSecrets,
   snatRemedyOf,
   type ClusterObjects,
 } from './cluster/translate-cluster.ts';
@@ -80,7 +80,7 @@ export class ClusterStateSource implements DesiredStateSource {
    * The addresses of servers for which the translation has looked for a pod of another namespace. A change of a pod
    * with such an address needs a new translation.
    */
-  readonly #staticServers = new Set<IpAddress>();
+  readonly #lookedUpServerIps = new Set<IpAddress>();
   #onChange = (): void => {};
   #unsubscribe = (): void => {};
   #tracked: TrackedTranslation | undefined;
@@ -91,7 +91,7 @@ export class ClusterStateSource implements DesiredStateSource {
   #version = 0;
   /** The version for which the needed Secrets were last requested. */
   #secretsRequestedFor = -1;
-  #isStarted = false;
+  #hasInitialSecrets = false;
   #apiServerAddresses: readonly IpAddress[] = [];
 
   constructor(options: ClusterStateSourceOptions) {
@@ -122,7 +122,7 @@ export class ClusterStateSource implements DesiredStateSource {
       this.forgetTranslation();
       change();
     };
-    this.#unsubscribe = followSwitchKinds(this.#kinds, (ip) => this.#staticServers.has(ip), {
+    this.#unsubscribe = followSwitchKinds(this.#kinds, (ip) => this.#lookedUpServerIps.has(ip), {
       onRoute: (before, after) => {
         if (before && this.#tracked?.added.delete(before) === false) this.#tracked.removed.add(before);
         if (after) this.#tracked?.added.add(after);
@@ -156,7 +156,7 @@ export class ClusterStateSource implements DesiredStateSource {
     if (!isComplete) return undefined;
     if (this.#secretsRequestedFor !== this.#version) {
       const objects = this.#clusterObjects();
-      this.#certificates.setKeys(findSecrets(objects));
+      this.#certificates.setKeys(findCertificateSecrets(objects));
       this.#caCertificates.setKeys(new Set([...findCaCertificates(this.#kinds), ...findClientCas(objects)]));
       if (this.#options.hasIngresses === true) {
         const { wanted, surplus } = findPasswordSecrets(objects);
@@ -166,26 +166,26 @@ export class ClusterStateSource implements DesiredStateSource {
     }
     this.#secretsRequestedFor = this.#version;
     // A starting L7 switch is not ready without its certificates. Later, a new certificate delays no other change.
-    this.#isStarted ||=
+    this.#hasInitialSecrets ||=
       this.#certificates.isComplete &&
       this.#caCertificates.isComplete &&
       this.#passwords.isComplete &&
-      this.#sessions.isKnown;
-    return this.#isStarted ? this.#version : undefined;
+      this.#sessions.hasApiResponded;
+    return this.#hasInitialSecrets ? this.#version : undefined;
   }
 
-  compute(facts: HostFacts): DesiredSwitchState {
+  compute(hostFacts: HostFacts): DesiredSwitchState {
     const unwatchedInputs = [
-      ...facts.ownAddresses,
+      ...hostFacts.ownAddresses,
       ...listKinds(this.#kinds).map(({ isAbsent }) => isAbsent),
     ];
     const last = this.#tracked;
     const isUpdated =
       last !== undefined &&
       isSameList(last.unwatchedInputs, unwatchedInputs) &&
-      last.translation.update({ ...last, removed: [...last.removed], added: [...last.added] }, facts);
-    if (!isUpdated) this.#staticServers.clear();
-    const translation = isUpdated ? last.translation : translateCluster(this.#clusterObjects(), facts);
+      last.translation.update({ ...last, removed: [...last.removed], added: [...last.added] }, hostFacts);
+    if (!isUpdated) this.#lookedUpServerIps.clear();
+    const translation = isUpdated ? last.translation : translateCluster(this.#clusterObjects(), hostFacts);
     this.#tracked = {
       translation,
       unwatchedInputs,
@@ -210,9 +210,9 @@ export class ClusterStateSource implements DesiredStateSource {
     this.#limitedNamespaces = limitedNamespaces;
   }
 
-  #warnOfDnsProblems({ names }: DesiredSwitchState): void {
+  #warnOfDnsProblems({ dnsNames }: DesiredSwitchState): void {
     const problems = new Map(
-      names.flatMap((use) =>
+      dnsNames.flatMap((use) =>
         listDnsProblems([use]).map(
           ({ object, message }) => [dnsBackendKey(use.object, use.port), `${object}: ${message}`] as const,
         ),
@@ -282,7 +282,7 @@ export class ClusterStateSource implements DesiredStateSource {
       ],
       pod: (namespace, name) => kinds.pods.store.get(objectKey({ namespace, name })),
       podsWithAddress: (ip) => {
-        this.#staticServers.add(ip);
+        this.#lookedUpServerIps.add(ip);
         return kinds.pods.store.byIndex('address', ip);
       },
       node: (name) => kinds.nodes.store.get(name),
@@ -311,12 +311,12 @@ export class ClusterStateSource implements DesiredStateSource {
   }
 
   /** Reports the problems of certificates, passwords and DNS names to the controller, which cannot find them itself. */
-  reportRejected(rejected: HostFacts['rejectedCertificates']): void {
+  reportRejectedCertificates(rejected: HostFacts['rejectedCertificates']): void {
     const { clock } = this.#options.connection;
     const certificate = (secret: string) =>
       rejected.has(secret) ? rejected.get(secret)?.lastGood : this.#certificates.get(secret);
     const warnings = findCertificateWarnings({ ...this.#clusterObjects(), certificate }, clock.wallMs());
-    const nameProblems = reportDnsProblems(this.#tracked?.translation.desired.names ?? []);
+    const nameProblems = reportDnsProblems(this.#tracked?.translation.desired.dnsNames ?? []);
     const report = new Map([...this.#certificates.problems, ...warnings, ...nameProblems]);
     for (const [key, problem] of this.#caCertificates.problems) report.set(caCertificatesKey(key), problem);
     for (const [key, problem] of this.#passwords.problems) report.set(passwordsReportKey(key), problem);

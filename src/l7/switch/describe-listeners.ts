@@ -1,7 +1,7 @@
 import { failureReasons, type FailureReason } from '#health/pure';
 import type { ListenerResponses, RealServerOverview, Responses, RouteOverview } from '#overview';
-import { listTables } from './configuration/route-map.ts';
-import type { NamedShare, RuleName } from './desired/backends.ts';
+import { listHostTables } from './configuration/route-map.ts';
+import type { NamedWeightedBackend, RuleIdentity } from './desired/backends.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { listOutcomes, type HostTable } from './routes/route-table.ts';
 
@@ -14,22 +14,28 @@ export interface ListenerStats extends ListenerResponses {
 /**
  * Describes the routes and servers of each wanted listener, for `status`, `inspect` and `ui`.
  * @param desired `rows` is HAProxy's route map, `allocations` are its backend sections with their server slots, and
- * `leaving` has the servers that drain
+ * `leavingDrainTimeouts` has the servers that drain
  * @param failing why each server is down, by the id of its check; undefined before its first probe
  */
 export function describeListeners(
-  desired: Pick<DesiredSwitchState, 'configuration' | 'rows' | 'allocations' | 'leaving' | 'checks'>,
+  desired: Pick<
+    DesiredSwitchState,
+    'configuration' | 'rows' | 'allocations' | 'leavingDrainTimeouts' | 'checks'
+  >,
   failing: ReadonlyMap<string, FailureReason | undefined>,
   isWanted: (name: string) => boolean,
 ): readonly ListenerStats[] {
   const sections = Map.groupBy(desired.allocations, ({ name }) => name);
   const failingChecks = desired.checks.filter(({ id }) => failing.has(id));
   const failingByBackend = Map.groupBy(failingChecks, ({ backend }) => backend);
-  const describeBackend = ({ name, object }: NamedShare['backend']): readonly RealServerOverview[] => {
+  const describeBackend = ({
+    name,
+    object,
+  }: NamedWeightedBackend['backend']): readonly RealServerOverview[] => {
     const servers = new Map<string, RealServerOverview>();
     for (const { slots, weights } of sections.get(name) ?? [])
       for (const address of slots.filter((slot) => slot !== undefined)) {
-        const isLeaving = desired.leaving.has(address);
+        const isLeaving = desired.leavingDrainTimeouts.has(address);
         const [state, reason] = isLeaving
           ? (['Draining', 'Drained'] as const)
           : (['Serving', 'Configured'] as const);
@@ -52,7 +58,8 @@ export function describeListeners(
   };
   return desired.configuration.listeners.flatMap(({ name }, index) => {
     if (!isWanted(name)) return [];
-    const allUses = listUses(listTables(desired.rows, index + 1));
+    // The route map numbers the listeners from 1.
+    const allUses = listBackendUses(listHostTables(desired.rows, index + 1));
     const usesByRoute = [...Map.groupBy(allUses, ({ rule }) => rule.route).values()];
     const backends = new Map(usesByRoute.flat().map(({ backend }) => [backend.name, backend]));
     const realServers = [...backends.values()].flatMap(describeBackend);
@@ -82,13 +89,18 @@ export function addResponses(
 }
 
 /** A rule that sends requests for a host to a backend. */
-type BackendUse = Pick<NamedShare, 'backend'> & { readonly rule: RuleName; readonly host: string };
+type BackendUse = Pick<NamedWeightedBackend, 'backend'> & {
+  readonly rule: RuleIdentity;
+  readonly host: string;
+};
 
 /**
  * Lists the backends of each path. A path has a decision, whose outcomes are the sets of backends that its conditions
  * can select. A path of an Ingress may have a second decision, `byLength`, in which the longest match wins.
  */
-function listUses(tables: readonly HostTable<readonly NamedShare[]>[]): readonly BackendUse[] {
+function listBackendUses(
+  tables: readonly HostTable<readonly NamedWeightedBackend[]>[],
+): readonly BackendUse[] {
   return tables.flatMap(({ host, paths }) =>
     [...paths.values()]
       .flatMap((decision) => [decision, decision.byLength ?? []].flat())

@@ -35,6 +35,6 @@ export interface DesiredStateSource {
    */
   deadlineOf(server: string): number | undefined;
   /** Called after each computation, to report the certificates that are not served. */
-  reportRejected(certificates: HostFacts['rejectedCertificates']): void;
+  reportRejectedCertificates(certificates: HostFacts['rejectedCertificates']): void;
   close(): Promise<void>;
 }

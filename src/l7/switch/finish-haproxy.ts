@@ -10,7 +10,7 @@ const pollMs = 200;
  * @param delayMs the time that directors need to notice that this L7 switch is leaving. Until then, it accepts new
  * clients.
  */
-export async function finishHaproxy(
+export async function stopHaproxyGracefully(
   stateDirectory: string,
   { delayMs, timers }: { readonly delayMs: number; readonly timers: Timers },
 ): Promise<void> {

@@ -93,7 +93,7 @@ export class FolderStateSource implements DesiredStateSource {
     this.#translation = undefined;
   }
 
-  problems({ rejections, names }: DesiredSwitchState): readonly SwitchProblem[] {
+  problems({ rejections, dnsNames }: DesiredSwitchState): readonly SwitchProblem[] {
     if (this.#state === undefined) return [];
     // `omittedCounts` counts the problems beyond the listed ones. `heldRemovals` counts the missing objects that stay until a
     // second read confirms their removal.
@@ -122,15 +122,15 @@ export class FolderStateSource implements DesiredStateSource {
           return { location: position && formatPosition(position), object, reason, message };
         },
       ),
-      ...listDnsProblems(names),
+      ...listDnsProblems(dnsNames),
     ];
   }
 
   /** Only pods have a termination deadline, and manifests contain none. */
   deadlineOf(): undefined {}
 
-  /** With manifest files, `problems` reports these certificates. */
-  reportRejected(): void {}
+  /** Does nothing, because `problems` reports the rejected certificates of manifest files. */
+  reportRejectedCertificates(): void {}
 
   async close(): Promise<void> {
     this.#source.close();

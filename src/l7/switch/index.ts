@@ -14,7 +14,7 @@ export type { RouteExplanation, RouteQuery } from './desired/explain-request.ts'
 export { explainInFolder } from './explain-folder.ts';
 export { switchFolderOf } from './haproxy/files.ts';
 export { oldHaproxyWarning, readHaproxyVersion } from './haproxy/haproxy-version.ts';
-export { finishHaproxy } from './finish-haproxy.ts';
+export { stopHaproxyGracefully } from './finish-haproxy.ts';
 export { openSwitchEndpoint } from './switch-endpoint.ts';
 export { correctIfHaproxyGone, readReport, type SwitchProblem, type SwitchReport } from './switch-report.ts';
 export { runSwitch, type RunningSwitch } from './run-switch.ts';

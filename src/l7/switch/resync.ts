@@ -48,6 +48,7 @@ export class Resync {
   }
 }
 
+/** `rows` are the entries of HAProxy's route map. */
 function contentOf({ rows, configuration, certificates, caCertificates }: DesiredSwitchState): unknown {
   return [new Map(listEntries(rows)), configuration, certificates, caCertificates];
 }

@@ -33,7 +33,7 @@ import { ServerDrains } from './server-drains.ts';
 import { ServerHealth } from './server-health.ts';
 import { ServerLoads } from './server-loads.ts';
 import { BackendResolver } from './server-names.ts';
-import { ServerProtocols } from './server-protocols.ts';
+import { Http2WebSocketProber } from './server-protocols.ts';
 import { SwitchReporter, ignoreUnavailable } from './switch-reporter.ts';
 import type { SwitchReport } from './switch-report.ts';
 
@@ -58,7 +58,7 @@ export interface RunSwitchOptions extends HaproxyReconcilerOptions {
   readonly listAddresses: () => readonly string[];
   /** Where the DNS names of backends are resolved. @default as /etc/resolv.conf says */
   readonly nameServers?: readonly string[];
-  /** How often everything is translated without a change. @default five minutes */
+  /** How often all routes are translated afresh, even if nothing has changed. @default five minutes */
   readonly resyncMs?: number;
 }
 
@@ -68,7 +68,7 @@ export interface RunningSwitch {
   /** Whether HAProxy is running and serves the routes. */
   readonly isReady: boolean;
   /** How often the periodic full translation has found a change that the updates had missed. */
-  readonly resyncWrites: number;
+  readonly resyncRepairs: number;
   /** Returns the current status, or undefined until the routes have been read. */
   report(): Promise<SwitchReport | undefined>;
   /** Explains a request by the routes that HAProxy has, or returns undefined until it has some. */
@@ -140,7 +140,7 @@ class SwitchAgent implements RunningSwitch {
   /** Since when changes wait for DNS. */
   #waitingSinceMs: number | undefined;
   /** Which servers of HTTP/2 backends accept WebSockets over HTTP/2. */
-  readonly #protocols: ServerProtocols;
+  readonly #protocols: Http2WebSocketProber;
   /** Computes server weights from the requests that this L7 switch sends. */
   readonly #loads: ServerLoads;
   readonly #drains: ServerDrains;
@@ -183,7 +183,7 @@ class SwitchAgent implements RunningSwitch {
       file: join(switchFolderOf(options.stateDirectory), 'names.json'),
       onChange: () => this.#timer.wake(),
     });
-    this.#protocols = new ServerProtocols({ ...options, onChange: () => this.#timer.wake() });
+    this.#protocols = new Http2WebSocketProber({ ...options, onChange: () => this.#timer.wake() });
     this.#loads = new ServerLoads(this.#reconciler.allocations);
     this.#drains = new ServerDrains({ ...options, deadlineOf: (server) => source.deadlineOf(server) });
     this.#watchdog = new Watchdog({
@@ -222,7 +222,7 @@ class SwitchAgent implements RunningSwitch {
     return this.#reporter.isServing;
   }
 
-  get resyncWrites(): number {
+  get resyncRepairs(): number {
     return this.#resync.repairs;
   }
 
@@ -311,12 +311,12 @@ class SwitchAgent implements RunningSwitch {
     try {
       // Workers of an exited HAProxy may still hold its ports. In a pod, they end with their container, so this is
       // needed only if we start HAProxy.
-      if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killLeftovers();
+      if (!isRunning && this.#options.startsHaproxy !== false) await this.#reconciler.killOrphanedWorkers();
       // If only weights have changed, the last state is reused. With thousands of servers, some weight changes nearly
       // every second.
       desired = last === undefined ? compute() : withCurrentWeights(last.desired, this.#weightOf);
       if (this.#applied === undefined) desired = await this.#discoverServers(desired, ownAddresses);
-      void this.#dnsNames.setNames(desired.names.map(({ name }) => name));
+      void this.#dnsNames.setNames(desired.dnsNames.map(({ name }) => name));
       void this.#protocols.setBackends(desired.http2Backends);
       this.#dnsNames.save();
       const isDone = await this.#apply(desired, isCompareDue).finally(() => {
@@ -345,8 +345,8 @@ class SwitchAgent implements RunningSwitch {
     desired: DesiredSwitchState,
     ownAddresses: readonly string[],
   ): Promise<DesiredSwitchState> {
-    await this.#dnsNames.setNames(desired.names.map(({ name }) => name));
-    const resolved = desired.names.length === 0 ? desired : this.#compute(ownAddresses);
+    await this.#dnsNames.setNames(desired.dnsNames.map(({ name }) => name));
+    const resolved = desired.dnsNames.length === 0 ? desired : this.#compute(ownAddresses);
     await this.#protocols.setBackends(resolved.http2Backends);
     return resolved.http2Backends.length === 0 ? resolved : this.#compute(ownAddresses);
   }
@@ -355,9 +355,9 @@ class SwitchAgent implements RunningSwitch {
    * Whether the new routes must wait, because their DNS names are not resolved yet. HAProxy then keeps its old routes,
    * and only the servers of the other backends are updated.
    */
-  async #waitsForDns({ names, allocations }: DesiredSwitchState): Promise<boolean> {
+  async #waitsForDns({ dnsNames, allocations }: DesiredSwitchState): Promise<boolean> {
     const unresolvedBackends = new Set(
-      names.filter(({ addresses }) => addresses === undefined).map(backendNameOf),
+      dnsNames.filter(({ addresses }) => addresses === undefined).map(backendNameOf),
     );
     if (unresolvedBackends.size === 0 || !this.#reconciler.isRunning) return false;
     const nowMs = this.#options.clock.monotonicMs();
@@ -370,30 +370,33 @@ class SwitchAgent implements RunningSwitch {
   }
 
   #compute(ownAddresses: readonly string[]): DesiredSwitchState {
-    const facts = {
+    const runtimeFacts = {
       ownAddresses,
       isUp: (check: string) => this.#health.isUp(check),
       weightOf: this.#weightOf,
-      hasLeft: (server: string) => this.#drains.hasLeft(server),
+      hasLeft: (server: string) => this.#drains.hasDrainTimedOut(server),
       hasHttp2WebSockets: this.#protocols.hasHttp2WebSockets,
       addressesOf: this.#dnsNames.addressesOf,
       allocations: this.#reconciler.allocations,
       takenPorts: new Set<string>(),
       rejectedCertificates: new Map(),
     };
-    const unfiltered = this.#source.compute(facts);
-    const takenPorts = this.#findTakenPorts(unfiltered);
+    const firstResult = this.#source.compute(runtimeFacts);
+    const takenPorts = this.#findTakenPorts(firstResult);
     this.#takenPorts = takenPorts;
-    const rejectedCertificates = this.#certificates.review(unfiltered.secrets, this.#options.clock.wallMs());
+    const rejectedCertificates = this.#certificates.findRejected(
+      firstResult.secrets,
+      this.#options.clock.wallMs(),
+    );
     // Ports that other programs hold and rejected certificates show only in a first result. If there are any, the state
     // is computed again without them.
     const desired =
       takenPorts.size + rejectedCertificates.size === 0
-        ? unfiltered
-        : this.#source.compute({ ...facts, takenPorts, rejectedCertificates });
+        ? firstResult
+        : this.#source.compute({ ...runtimeFacts, takenPorts, rejectedCertificates });
     this.#accessLog?.setNames(desired);
     this.#drains.setServers(desired);
-    this.#source.reportRejected(rejectedCertificates);
+    this.#source.reportRejectedCertificates(rejectedCertificates);
     return desired;
   }
 
@@ -417,14 +420,14 @@ class SwitchAgent implements RunningSwitch {
    * @returns whether HAProxy has done it
    */
   async #endOverdueRequests(): Promise<boolean> {
-    const { overdue } = this.#drains;
-    if (overdue.size === 0) return true;
-    const count = await ignoreUnavailable(() => this.#reconciler.endRequests(overdue));
+    const { overdueServers } = this.#drains;
+    if (overdueServers.size === 0) return true;
+    const count = await ignoreUnavailable(() => this.#reconciler.endRequests(overdueServers));
     if (count === undefined) return false;
-    this.#drains.markEnded(overdue);
+    this.#drains.markEnded(overdueServers);
     if (count > 0)
       this.#options.logger.info('the drain of real servers is over, and their last requests have ended', {
-        realServers: [...overdue].join(' '),
+        realServers: [...overdueServers].join(' '),
         requests: count,
       });
     return true;

@@ -2,7 +2,7 @@ import type { Resource } from '#api';
 import type { Logger, Timers } from '#base';
 import { readSavedObjects, takeParseCacheEntry, writeNetworksAsText, type ManifestObject } from '#manifests';
 import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
-import { maxItemsToSaveFirst, saveDelayMs } from './haproxy/files.ts';
+import { maxItemsToSaveImmediately, saveDelayMs } from './haproxy/files.ts';
 
 type Objects = ReadonlyMap<string, ManifestObject>;
 
@@ -58,7 +58,7 @@ export class SavedRoutes {
   save(objects: Objects): void {
     this.#loaded = new Map();
     this.#unsaved = objects;
-    if (objects.size <= maxItemsToSaveFirst) this.flush();
+    if (objects.size <= maxItemsToSaveImmediately) this.flush();
     else this.#cancelSave ??= this.#timers.after(saveDelayMs, () => this.flush());
   }
 
@@ -72,7 +72,10 @@ export class SavedRoutes {
     this.#savedText = text;
   }
 
-  /** Stores an object as it was written, because loading applies defaults and parses addresses again. */
+  /**
+   * Stores an object as it was written (the `value` of its parse cache entry) if that is available, because loading
+   * applies defaults and parses addresses again.
+   */
   #format({ resource, file }: ManifestObject): string {
     const cachedText = this.#texts.get(resource);
     if (cachedText !== undefined) return cachedText;

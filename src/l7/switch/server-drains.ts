@@ -56,7 +56,7 @@ export class ServerDrains {
   readonly #file: string;
   readonly #drains: Map<string, Drain>;
   /** The drain timeout of each server that served in the last desired state, in milliseconds. */
-  #serving: DesiredSwitchState['serving'];
+  #serving: DesiredSwitchState['servingDrainTimeouts'];
   #version = 0;
   #writtenText = '';
 
@@ -88,7 +88,7 @@ export class ServerDrains {
   }
 
   /** Whether the drain of a server has timed out. */
-  hasLeft(server: string): boolean {
+  hasDrainTimedOut(server: string): boolean {
     return (this.#drains.get(server)?.state ?? 'Running') !== 'Running';
   }
 
@@ -110,26 +110,30 @@ export class ServerDrains {
 
   /**
    * Starts and cancels drains for the desired state that HAProxy is about to get. Both maps hold the drain timeout of
-   * each server. A `leaving` server gets only the requests of clients that have its session cookie.
+   * each server. A `leavingDrainTimeouts` server gets only the requests of clients that have its session cookie.
    */
-  setServers({ serving, leaving }: Pick<DesiredSwitchState, 'serving' | 'leaving'>): void {
+  setServers({
+    servingDrainTimeouts,
+    leavingDrainTimeouts,
+  }: Pick<DesiredSwitchState, 'servingDrainTimeouts' | 'leavingDrainTimeouts'>): void {
     const { clock } = this.#options;
     for (const [server, { state }] of this.#drains)
-      if (serving.has(server) || (state === 'Ended' && !leaving.has(server))) this.#drains.delete(server);
+      if (servingDrainTimeouts.has(server) || (state === 'Ended' && !leavingDrainTimeouts.has(server)))
+        this.#drains.delete(server);
     const startDrain = (timeoutMs: number, server: string): void => {
-      if (serving.has(server)) return;
+      if (servingDrainTimeouts.has(server)) return;
       const startTimes = { sinceMs: clock.wallMs(), beganMs: clock.monotonicMs(), ownDeadlineMs: undefined };
       const drain = this.#drains.get(server) ?? { ...startTimes, state: 'Running' };
       this.#drains.set(server, { ...drain, patienceMs: timeoutMs });
     };
-    if (serving !== this.#serving) this.#serving.forEach(startDrain);
-    leaving.forEach(startDrain);
-    this.#serving = serving;
+    if (servingDrainTimeouts !== this.#serving) this.#serving.forEach(startDrain);
+    leavingDrainTimeouts.forEach(startDrain);
+    this.#serving = servingDrainTimeouts;
     this.#write();
   }
 
   /** The servers that have passed their drain timeout and may still have requests. */
-  get overdue(): ReadonlySet<string> {
+  get overdueServers(): ReadonlySet<string> {
     return new Set([...this.#drains].flatMap(([server, { state }]) => (state === 'Over' ? [server] : [])));
   }
 

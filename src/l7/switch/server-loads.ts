@@ -64,15 +64,15 @@ export class ServerLoads {
   }
 
   /** Replaces the pools, and with them the set of servers that get load-based weights. */
-  setPools({ pools, allocations }: Pick<DesiredSwitchState, 'pools' | 'allocations'>): void {
+  setPools({ weightedPools, allocations }: Pick<DesiredSwitchState, 'weightedPools' | 'allocations'>): void {
     this.#allocations = allocations;
     const indexesByPool = Map.groupBy(
-      pools.length === 0 ? [] : allocations.keys(),
+      weightedPools.length === 0 ? [] : allocations.keys(),
       (index) => allocations[index]?.pool,
     );
     const last = this.#poolStates;
     this.#poolStates = new Map(
-      pools.map((pool) => {
+      weightedPools.map((pool) => {
         const previous = last.get(pool.key);
         // A change of these settings needs a new controller. `directorsRamp` is set if HAProxy applies a `slowStart`,
         // so that the computed weights must have no ramp.

@@ -11,7 +11,7 @@ import {
 } from '#base';
 import { loadStoredFile, stored, saveFile, type StoredFormat } from '#runtime';
 
-export const namesFormat: StoredFormat<{
+export const resolvedNamesFormat: StoredFormat<{
   readonly names: readonly { readonly name: string; readonly addresses: readonly string[] }[];
 }> = {
   version: 1,
@@ -60,7 +60,7 @@ export class BackendResolver {
 
   constructor(options: BackendResolverOptions) {
     this.#options = options;
-    const saved = loadStoredFile(options.file, namesFormat, {
+    const saved = loadStoredFile(options.file, resolvedNamesFormat, {
       logger: options.logger,
       renamesUnreadable: true,
     });
@@ -110,7 +110,7 @@ export class BackendResolver {
       name,
       addresses: [...byFamily.IPv4, ...byFamily.IPv6],
     }));
-    saveFile(this.#options.file, JSON.stringify({ schemaVersion: namesFormat.version, names }), {
+    saveFile(this.#options.file, JSON.stringify({ schemaVersion: resolvedNamesFormat.version, names }), {
       sync: false,
     });
     this.#savedVersion = this.#version;

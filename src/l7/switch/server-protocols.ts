@@ -2,7 +2,7 @@ import http2 from 'node:http2';
 import type { Timers } from '#base';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 
-export interface ServerProtocolsOptions {
+export interface WebSocketProberOptions {
   readonly timers: Timers;
   /** Called when the result for a backend changes. */
   readonly onChange: () => void;
@@ -25,12 +25,12 @@ const retryMs = 5000;
  * Probes whether the servers of HTTP/2 backends accept WebSockets over HTTP/2 (RFC 8441). Most servers need HTTP/1.1
  * for WebSockets, some speak only HTTP/2, and HAProxy cannot try one protocol after the other.
  */
-export class ServerProtocols {
-  readonly #options: ServerProtocolsOptions;
+export class Http2WebSocketProber {
+  readonly #options: WebSocketProberOptions;
   readonly #probes = new Map<string, Probe>();
   #version = 0;
 
-  constructor(options: ServerProtocolsOptions) {
+  constructor(options: WebSocketProberOptions) {
     this.#options = options;
   }
 

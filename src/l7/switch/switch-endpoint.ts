@@ -21,8 +21,8 @@ export interface SwitchEndpointOptions {
   readonly logger: Logger;
   readonly version: string;
   /** Returns undefined before the first reconcile. */
-  readonly running: () =>
-    Pick<RunningSwitch, 'isConfigured' | 'isReady' | 'report' | 'resyncWrites'> | undefined;
+  readonly getRunningSwitch: () =>
+    Pick<RunningSwitch, 'isConfigured' | 'isReady' | 'report' | 'resyncRepairs'> | undefined;
 }
 
 /**
@@ -31,16 +31,18 @@ export interface SwitchEndpointOptions {
  * cluster, to clients with permission to read it.
  */
 export function openSwitchEndpoint(options: SwitchEndpointOptions): Promise<HttpEndpoint> {
-  const { running, listen, security } = options;
+  const { getRunningSwitch, listen, security } = options;
   const check = (name: string, isHealthy: boolean | undefined, problem: string): readonly HealthCheck[] => [
     { name, problem: isHealthy === true ? undefined : problem },
   ];
-  const liveness = () => check('configuration', running()?.isConfigured, 'the routes have not been read yet');
-  const readiness = () => check('haproxy', running()?.isReady, 'HAProxy does not serve the routes yet');
+  const liveness = () =>
+    check('configuration', getRunningSwitch()?.isConfigured, 'the routes have not been read yet');
+  const readiness = () =>
+    check('haproxy', getRunningSwitch()?.isReady, 'HAProxy does not serve the routes yet');
   if (security !== undefined || isLoopback(listen)) {
     const metrics = createSwitchMetrics(
-      async () => running()?.report(),
-      () => running()?.resyncWrites,
+      async () => getRunningSwitch()?.report(),
+      () => getRunningSwitch()?.resyncRepairs,
     );
     return openProcessEndpoint({ ...options, metrics, liveness, readiness });
   }

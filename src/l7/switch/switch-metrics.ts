@@ -21,7 +21,7 @@ export function createSwitchMetrics(
   });
   const listeners = () => report?.listeners ?? [];
   const backends = () => report?.backends ?? [];
-  const seconds = (text: string) => Date.parse(text) / 1000;
+  const toEpochSeconds = (text: string) => Date.parse(text) / 1000;
   metrics.provideValue('lvs_switch_ready', () => (report?.isServing === true ? 1 : 0));
   metrics.provide('lvs_switch_requests_total', () =>
     listeners().flatMap(({ name: listener, answers: byStatusClass }) =>
@@ -63,10 +63,10 @@ export function createSwitchMetrics(
   metrics.provideValue('lvs_switch_old_workers', () => report?.oldWorkers);
   metrics.provideValue('lvs_switch_problems', () => report?.problems.length);
   metrics.provide('lvs_switch_certificate_start_timestamp_seconds', () =>
-    (report?.certificates ?? []).map(({ secret, startsAt }) => [{ secret }, seconds(startsAt)]),
+    (report?.certificates ?? []).map(({ secret, startsAt }) => [{ secret }, toEpochSeconds(startsAt)]),
   );
   metrics.provide('lvs_switch_certificate_expiry_timestamp_seconds', () =>
-    (report?.certificates ?? []).map(({ secret, expiresAt }) => [{ secret }, seconds(expiresAt)]),
+    (report?.certificates ?? []).map(({ secret, expiresAt }) => [{ secret }, toEpochSeconds(expiresAt)]),
   );
   return metrics;
 }

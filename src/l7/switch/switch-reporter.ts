@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { isEqualJson, isLvsError, formatErrorForUser, type Clock, type Logger } from '#base';
 import type { Responses } from '#overview';
 import { warnUnusable, retryFailedSaves } from '#runtime';
-import { hasLimits } from './configuration/request-limits.ts';
+import { hasRequestLimits } from './configuration/request-limits.ts';
 import type { DesiredSwitchState } from './desired/desired-state.ts';
-import { findReachedLimit, readLimitRejections } from './haproxy/counters.ts';
+import { findReachedConnectionLimit, readLimitRejections } from './haproxy/counters.ts';
 import { isLargeState, type HaproxyReconciler, type SwitchChange } from './haproxy/haproxy-reconciler.ts';
 import type { Watchdog } from './haproxy/watchdog.ts';
 import { RecentResponses } from './recent-responses.ts';
@@ -102,7 +102,7 @@ export class SwitchReporter {
       watchdog.isResponding ? ignoreUnavailable(read) : undefined;
     const counters = await queryHaproxy(() => reconciler.readCounters());
     // These are the requests that rate limits and body size limits have rejected.
-    const rejections = hasLimits(desired.allocations)
+    const rejections = hasRequestLimits(desired.allocations)
       ? await queryHaproxy(() => readLimitRejections(reconciler.process.socket))
       : undefined;
     const oldWorkers = (await queryHaproxy(() => reconciler.countOldWorkers())) ?? 0;
@@ -169,7 +169,9 @@ export class SwitchReporter {
    */
   async #describeFullSwitch(): Promise<readonly string[]> {
     if (!this.isServing) return [];
-    const limit = await ignoreUnavailable(() => findReachedLimit(this.#options.reconciler.process.socket));
+    const limit = await ignoreUnavailable(() =>
+      findReachedConnectionLimit(this.#options.reconciler.process.socket),
+    );
     if (limit === undefined) return [];
     return [
       `The L7 switch is full: it has reached its limit of ${limit} connections, so new clients wait. ` +

@@ -13,7 +13,7 @@ import {
 import type { Rejection } from '#plan';
 import { findDaemonProgram } from '#runtime';
 import type { RejectedCertificate } from './desired/open-ports.ts';
-import { findShadowProblems } from './folder/shadow-problems.ts';
+import { warnOfShadowedRoutes } from './folder/shadow-problems.ts';
 import { findRejectedCertificates } from './haproxy/certificates.ts';
 import { translateFolder } from './folder/translate-folder.ts';
 import { FolderRecords } from './folder/records.ts';
@@ -31,7 +31,7 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
   const { rejections } = translateFolder({
     ...resources,
     ownAddresses: undefined,
-    rejectedCertificates: tryCertificates(resources.secrets),
+    rejectedCertificates: testCertificatesWithHaproxy(resources.secrets),
   });
   const records = new FolderRecords(resources);
   const { gateways, gatewayClasses } = records;
@@ -53,7 +53,7 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
   );
   return [
     ...rejections,
-    ...findShadowProblems(records),
+    ...warnOfShadowedRoutes(records),
     ...unusedServers.map(
       warnOfUnused('It has no virtualServiceRef, and no route names it, so it is unused.'),
     ),
@@ -69,7 +69,9 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
  * Has HAProxy test the certificates, if it is installed. What OpenSSL accepts differs between hosts, so no check of
  * ours could replace that.
  */
-function tryCertificates(secrets: GroupedResources['secrets']): ReadonlyMap<string, RejectedCertificate> {
+function testCertificatesWithHaproxy(
+  secrets: GroupedResources['secrets'],
+): ReadonlyMap<string, RejectedCertificate> {
   if (secrets.length === 0 || findDaemonProgram('haproxy') === undefined) return new Map();
   const certificates = new Map(secrets.map(({ metadata, spec }) => [objectKey(metadata), spec.pem]));
   try {

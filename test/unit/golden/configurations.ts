@@ -66,7 +66,7 @@ export function listHaproxyFiles() {
         configuration,
         certificateLists,
         sessionKeys: new Map(),
-        entries: listEntries(desired.rows),
+        routeMapEntries: listEntries(desired.rows),
         description: [],
       },
     };
@@ -106,12 +106,15 @@ export function listKeepalivedFiles() {
 /** By file name. */
 export function listGoldenTexts() {
   return new Map([
-    ...listHaproxyFiles().flatMap(({ name, files: { configuration, entries, certificateLists } }) => [
+    ...listHaproxyFiles().flatMap(({ name, files: { configuration, routeMapEntries, certificateLists } }) => [
       // The name of the file is a hash of CA certificates that come with Node.js.
       [`${name}.haproxy.cfg`, configuration.replaceAll(/[0-9a-f]+\.pem/g, 'HASH.pem')],
       [
         `${name}.routes.map`,
-        [...entries.map((entry) => `${entry.join(' ')}\n`).toSorted(), ...certificateLists.values()].join(''),
+        [
+          ...routeMapEntries.map((entry) => `${entry.join(' ')}\n`).toSorted(),
+          ...certificateLists.values(),
+        ].join(''),
       ],
     ]),
     ...Object.entries(listKeepalivedFiles()).map(([name, text]) => [`${name}.keepalived.conf`, text]),

@@ -5,7 +5,7 @@ import type { Logger, Timers } from '#base';
 import { readText } from '#runtime';
 import type { ProcessSettings } from '../configuration/listener.ts';
 import { findLogPort, logToken, parseLogLine } from '../configuration/log-format.ts';
-import type { RuleName } from '../desired/backends.ts';
+import type { RuleIdentity } from '../desired/backends.ts';
 import { configurationFile, currentFolder, readHandOverKey } from '../haproxy/files.ts';
 import { describeRequest, type AccessEntry, type LogNames } from './entry.ts';
 import { isError } from './reasons.ts';
@@ -41,7 +41,7 @@ export class AccessLog {
    * A request may end after its rule was removed. The most recently removed rules are kept here, so that its line can
    * name the route.
    */
-  readonly #earlierRules = new Map<string, RuleName>();
+  readonly #earlierRules = new Map<string, RuleIdentity>();
   /** The errors of this window by reason and route. */
   readonly #counts = new Map<string, number>();
   #loggedCount = 0;

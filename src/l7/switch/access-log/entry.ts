@@ -1,6 +1,6 @@
 import { tryParseNumber, type IpAddress } from '#base';
 import { hasExternalAuth } from '../configuration/external-auth.ts';
-import { drainedTag, type LogLine } from '../configuration/log-format.ts';
+import { drainedBackendMarker, type LogLine } from '../configuration/log-format.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import { findCause, type Reason } from './reasons.ts';
@@ -41,7 +41,7 @@ export function describeRequest(
   const cause = findCause(line, {
     ownResponse: / string "(.*)\\n"$/.exec(lines.at(-1) ?? '')?.[1],
     hasAuth: hasExternalAuth(lines),
-    isDrained: lines.includes(drainedTag),
+    isDrained: lines.includes(drainedBackendMarker),
   });
   // HAProxy notes 400 or 503 for a client that has left before any response.
   const isAbandoned = cause?.reason === 'ClientClosed' && line.responseMs === undefined;

@@ -1,6 +1,6 @@
 import type { LogLine } from '../configuration/log-format.ts';
-import { backendFullMark } from '../configuration/open-requests.ts';
-import { limitMarks } from '../configuration/request-limits.ts';
+import { backendFullSuffix } from '../configuration/open-requests.ts';
+import { rejectionSuffixes } from '../configuration/request-limits.ts';
 
 /** Why the L7 switch has responded itself, or a request has not ended well. docs/http/access-log.md lists them. */
 export type Reason =
@@ -46,7 +46,7 @@ export interface Cause {
   readonly detail?: string | undefined;
 }
 
-interface BackendFacts {
+interface BackendTraits {
   /** The text with which the backend responds itself, instead of passing requests to a server. */
   readonly ownResponse: string | undefined;
   /** Whether the backend asks an authorization server. */
@@ -58,14 +58,14 @@ interface BackendFacts {
 /** Returns undefined if the server's response has reached the client, and is no error. */
 export function findCause(
   line: LogLine,
-  { ownResponse, hasAuth, isDrained }: BackendFacts,
+  { ownResponse, hasAuth, isDrained }: BackendTraits,
 ): Cause | undefined {
   const { termination = '--', slot, serverError = '', clientError = 'Success' } = line;
   const status = Number(line.status ?? 0);
   if (termination === '--') return status >= 500 ? { reason: 'ServerError' } : undefined;
   // The target is the backend that routing chose. A rule that rejects the request appends a mark to it.
-  if (line.target?.endsWith(limitMarks.bodySize) === true) return { reason: 'BodyTooLarge' };
-  if (line.target?.endsWith(limitMarks.rate) === true) return { reason: 'RateLimited' };
+  if (line.target?.endsWith(rejectionSuffixes.bodySize) === true) return { reason: 'BodyTooLarge' };
+  if (line.target?.endsWith(rejectionSuffixes.rate) === true) return { reason: 'RateLimited' };
   // `L` means that HAProxy has responded itself.
   if (termination.startsWith('L')) {
     if (status < 500) return { reason: 'Filter' };
@@ -84,8 +84,8 @@ export function findCause(
       !detail.includes('SSL') || /^Connection |^SSL handshake failure$|unexpected eof/.test(detail);
     return hasLeft ? { reason: 'ClientClosed' } : { reason: 'ClientTLSFailed', detail };
   }
-  // `PR`: a rule has denied the request. `SC`: the connection to a server has failed, or there was no server
-  // (`<NOSRV>`).
+  // `PR`: a rule has denied the request. `SC`: the connection to a server has failed, or there was no server. In the
+  // latter case, HAProxy logs `<NOSRV>` as the server's name (`slot`).
   if (termination === 'PR') return { reason: findRejection(line) };
   if (termination === 'SC' && slot === '<NOSRV>') return { reason: 'NoReadyServer' };
   // A refused connection to a TLS server is a "Connection error during SSL handshake".
@@ -104,8 +104,8 @@ function describeTlsError(haproxyError: string, openSslError: string | undefined
 function findRejection({ status, target, host, method }: LogLine): Reason {
   if (status === '403') return 'ClientNotAllowed';
   if (status === '404') return 'NoRoute';
-  // `backendFullMark` is appended to the target by the rule that limits the number of open requests.
-  if (status === '503' || target?.endsWith(backendFullMark) === true) return 'TooManyOpenRequests';
+  // `backendFullSuffix` is appended to the target by the rule that limits the number of open requests.
+  if (status === '503' || target?.endsWith(backendFullSuffix) === true) return 'TooManyOpenRequests';
   if (status === '421') return 'MisdirectedRequest';
   if (status !== undefined || method !== undefined || host === undefined) return 'InvalidRequest';
   // A rejected connection that had a backend has it as its target. The name of a backend is `b` and a number.

@@ -8,10 +8,10 @@ import {
 } from '#api';
 import { configMapType, fieldsOf, secretType } from '#cluster';
 import type { KubeObject } from '#kube';
-import type { CertificateKind } from './certificate-reader.ts';
+import type { SecretOrConfigMapKind } from './certificate-reader.ts';
 
 /** The certificates, with their keys, that listeners present to clients. */
-export const servedCertificates: CertificateKind<Certificate> = {
+export const servedCertificates: SecretOrConfigMapKind<Certificate> = {
   type: secretType,
   keepsLastGood: true,
   parse: (object) => {
@@ -24,7 +24,7 @@ export const servedCertificates: CertificateKind<Certificate> = {
 };
 
 /** The CA certificates with which backend servers and client certificates are verified. */
-export const caCertificates: CertificateKind<{ readonly pem: string }> = {
+export const caCertificates: SecretOrConfigMapKind<{ readonly pem: string }> = {
   type: configMapType,
   keepsLastGood: false,
   parse: parseCaCertificates,
@@ -34,7 +34,7 @@ export const caCertificates: CertificateKind<{ readonly pem: string }> = {
  * The users of basic authentication. An invalid edit may have been meant to remove a user, so the last good content is
  * not kept, and all requests of the Ingress fail.
  */
-export const passwordSecrets: CertificateKind<Passwords> = {
+export const passwordSecrets: SecretOrConfigMapKind<Passwords> = {
   type: secretType,
   keepsLastGood: false,
   parse: (object) => readPasswords(readSecretEntries(object)),

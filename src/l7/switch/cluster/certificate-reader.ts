@@ -4,7 +4,7 @@ import { lastGoodSentence, describeMissing, type ClusterConnection } from '#clus
 import { isKubeError, type KubeObject, type ResourceType } from '#kube';
 
 /** How to read one kind of Secret or ConfigMap, which holds certificates or passwords. */
-export interface CertificateKind<Content> {
+export interface SecretOrConfigMapKind<Content> {
   readonly type: ResourceType;
   /** Returns the content of an object, or the reason why it has none that is usable. */
   readonly parse: (object: KubeObject) => Content | string;
@@ -13,7 +13,7 @@ export interface CertificateKind<Content> {
 }
 
 export interface CertificateReaderOptions<Content> {
-  readonly kind: CertificateKind<Content>;
+  readonly kind: SecretOrConfigMapKind<Content>;
   readonly connection: Pick<ClusterConnection, 'client' | 'timers' | 'random'>;
   /** Returns what an earlier process served, for an object that is unusable at its first read. */
   readonly readLastServed?: (key: string) => Content | undefined;
@@ -41,9 +41,10 @@ const retryMs = 5000;
 const intervalPerObjectMs = 50;
 
 /**
- * Reads the Secrets of Gateways and Ingresses, or the ConfigMaps with CA certificates. It gets each by name, without
- * list or watch, so that a namespace has to grant only `get`. Keys stay in the memory of this process and of HAProxy.
- * An object that is briefly deleted stays in use, but one that we may no longer read does not.
+ * Reads the Secrets of Gateways and Ingresses (certificates or passwords), or the ConfigMaps with CA certificates. It
+ * gets each by name, without list or watch, so that a namespace has to grant only `get`. Private keys stay in the
+ * memory of this process and of HAProxy. An object that is briefly deleted stays in use, but one that we may no longer
+ * read does not.
  */
 export class CertificateReader<Content extends object> {
   readonly #options: CertificateReaderOptions<Content>;
@@ -120,7 +121,7 @@ export class CertificateReader<Content extends object> {
       });
       const parsed = kind.parse(object);
       if (typeof parsed === 'string' && state.problem === undefined) state.content = readLastServed?.(key);
-      recordContent(state, parsed, { name, keepsLast: kind.keepsLastGood });
+      recordContent(state, parsed, { name, keepsLastGood: kind.keepsLastGood });
     } catch (error) {
       recordReadError(state, { name, key }, error);
     }
@@ -138,7 +139,7 @@ export class CertificateReader<Content extends object> {
 function recordContent<Content>(
   state: ObjectState<Content>,
   parsed: Content | string,
-  { name, keepsLast }: { readonly name: string; readonly keepsLast: boolean },
+  { name, keepsLastGood }: { readonly name: string; readonly keepsLastGood: boolean },
 ): void {
   state.isMissing = false;
   if (typeof parsed !== 'string') {
@@ -146,7 +147,7 @@ function recordContent<Content>(
     state.problem = '';
     return;
   }
-  if (!keepsLast) state.content = undefined;
+  if (!keepsLastGood) state.content = undefined;
   const lastGoodNote = state.content === undefined ? '' : ` ${lastGoodSentence}`;
   state.problem = `${name}: ${parsed}.${lastGoodNote}`;
 }

@@ -11,7 +11,7 @@ export interface EndpointLookups {
   node(name: string): Pick<NodeRecord, 'isDraining' | 'isUnschedulable'> | undefined;
 }
 
-interface ServerRules {
+interface EndpointContext {
   readonly lookups: EndpointLookups;
   readonly policy: ServerPolicy;
   readonly drainsOnCordon: boolean;
@@ -24,12 +24,12 @@ interface ServerRules {
 export function findServers(
   { namespace, name }: { readonly namespace: string; readonly name: string },
   { name: portName = '' }: ServicePort,
-  rules: ServerRules,
+  context: EndpointContext,
 ): readonly Endpoint[] {
-  const ranked = rules.lookups.slicesOf(objectKey({ namespace, name })).flatMap(({ ports, endpoints }) => {
+  const ranked = context.lookups.slicesOf(objectKey({ namespace, name })).flatMap(({ ports, endpoints }) => {
     const port = ports.find((slicePort) => slicePort.name === portName && slicePort.protocol === 'TCP')?.port;
     if (port === undefined) return [];
-    return endpoints.flatMap((endpoint) => rankEndpoint(endpoint, { namespace, port }, rules) ?? []);
+    return endpoints.flatMap((endpoint) => rankEndpoint(endpoint, { namespace, port }, context) ?? []);
   });
   const bestRank = ranked.reduce((lowest, { rank }) => Math.min(lowest, rank), Infinity);
   // A dual-stack pod must count as one server, so only one family is used, and IPv4 is preferred.
@@ -51,11 +51,11 @@ export function findServers(
 function rankEndpoint(
   endpoint: EndpointRecord,
   { namespace, port }: { readonly namespace: string; readonly port: number },
-  { lookups, policy, drainsOnCordon }: ServerRules,
+  { lookups, policy, drainsOnCordon }: EndpointContext,
 ): (Omit<Endpoint, 'isLeaving'> & { readonly rank: number }) | undefined {
   const { address } = endpoint;
   const pod = confirmPod(endpoint, namespace, lookups);
-  // The slice claims a pod that the pod's own record does not confirm; `why` gives the cause.
+  // The EndpointSlice names a pod that the pod's own record does not confirm; `why` gives the cause.
   if (pod !== undefined && 'why' in pod) return undefined;
   const candidate = { address, namespace, isPod: pod !== undefined, ports: [{ port, endPort: port }] };
   if (policy.rejectionOf(candidate, lookups) !== undefined) return undefined;

@@ -52,7 +52,7 @@ export const sessionSecretsFormat: StoredFormat<StoredSecrets> = {
 export class SessionSecrets {
   readonly #options: SessionSecretsOptions;
   #secrets: readonly string[] = [];
-  #isKnown = false;
+  #hasApiResponded = false;
   #isFailing = false;
   #isClosed = false;
   #cancel = (): void => {};
@@ -66,9 +66,8 @@ export class SessionSecrets {
     return this.#secrets;
   }
 
-  /** Whether the API server has responded. */
-  get isKnown(): boolean {
-    return this.#isKnown;
+  get hasApiResponded(): boolean {
+    return this.#hasApiResponded;
   }
 
   start(): void {
@@ -82,11 +81,11 @@ export class SessionSecrets {
 
   async #refresh(): Promise<void> {
     const { connection, logger, onChange } = this.#options;
-    const before = [this.#isKnown, ...this.#secrets].join();
+    const before = [this.#hasApiResponded, ...this.#secrets].join();
     let delayMs = refreshMs;
     try {
       this.#secrets = await this.#read();
-      this.#isKnown = true;
+      this.#hasApiResponded = true;
       this.#isFailing = false;
     } catch (error) {
       if (!isKubeError(error)) throw error;
@@ -94,7 +93,7 @@ export class SessionSecrets {
       if (error.code === 'LVS_KUBE_CONFLICT') delayMs = 0;
       else {
         delayMs = retryMs;
-        this.#isKnown ||= error.status !== undefined;
+        this.#hasApiResponded ||= error.status !== undefined;
         if (!this.#isFailing) logger.warn("L7 switches cannot resume each other's TLS sessions", { error });
         this.#isFailing = true;
       }
@@ -102,7 +101,7 @@ export class SessionSecrets {
     if (this.#isClosed) return;
     const jitter = 0.9 + connection.random() / 5;
     this.#cancel = connection.timers.after(delayMs * jitter, () => void this.#refresh());
-    if ([this.#isKnown, ...this.#secrets].join() !== before) onChange();
+    if ([this.#hasApiResponded, ...this.#secrets].join() !== before) onChange();
   }
 
   async #read(): Promise<readonly string[]> {

@@ -55,7 +55,7 @@ import {
   type TlsRoute,
   type WatchedKind,
 } from '#cluster';
-import { ingressIndexes, isEdited, listenerSetOutline, clientPreservingMethod } from '#gateway';
+import { ingressIndexes, hasUnobservedEdit, listenerSetOutline, clientPreservingMethod } from '#gateway';
 import type { ResourceType } from '#kube';
 
 /** The kinds that an L7 switch watches. It writes none of them. */
@@ -127,7 +127,7 @@ export function watchSwitchKinds(
       parse: parseEndpointSlice,
       indexes: endpointSliceIndexes,
     }),
-    /** Pods confirm that an endpoint is the pod that its slice claims. */
+    /** Pods are watched to verify that an endpoint really is the pod that its EndpointSlice names. */
     pods: watchKind({
       ...watchOptions(podType),
       ...livePodSelector,
@@ -229,25 +229,31 @@ export function followSwitchKinds(
       if (!isEqualJson(before, after)) listener.onOther();
     }),
     // The status of a Gateway counts its routes, so it changes with each new one. Only two facts of the status matter
-    // here: whether it is older than the spec, and whether the Gateway has the address of a node.
+    // here: whether it is older than the spec, and whether the Gateway has the address of a node. The latter decides
+    // whether NAT or DR keeps the client addresses.
     follow(gateways, (before, after) => {
       const pools = [...kinds.addressPools.store.values()];
-      const [oldView, newView] = [before, after].map(
+      const [relevantBefore, relevantAfter] = [before, after].map(
         (gateway) =>
-          gateway && { ...gateway, status: [isEdited(gateway), clientPreservingMethod(gateway, pools)] },
+          gateway && {
+            ...gateway,
+            status: [hasUnobservedEdit(gateway), clientPreservingMethod(gateway, pools)],
+          },
       );
-      if (!isEqualJson(oldView, newView)) listener.onOther();
+      if (!isEqualJson(relevantBefore, relevantAfter)) listener.onOther();
     }),
     follow(listenerSets, (before, after) => {
       // The outline leaves out the status, except for the condition `Accepted`.
-      const [oldView, newView] = [before, after].map((set) => set && listenerSetOutline(set));
-      if (!isEqualJson(oldView, newView)) listener.onOther();
+      const [relevantBefore, relevantAfter] = [before, after].map((set) => set && listenerSetOutline(set));
+      if (!isEqualJson(relevantBefore, relevantAfter)) listener.onOther();
     }),
     ...(ingresses === undefined ? [] : [ingresses]).map((kind) =>
       follow(kind, (before, after) => {
         // The addresses in the status of an Ingress do not affect the translation.
-        const [oldView, newView] = [before, after].map((ingress) => ingress && { ...ingress, addresses: [] });
-        if (!isEqualJson(oldView, newView)) listener.onOther();
+        const [relevantBefore, relevantAfter] = [before, after].map(
+          (ingress) => ingress && { ...ingress, addresses: [] },
+        );
+        if (!isEqualJson(relevantBefore, relevantAfter)) listener.onOther();
       }),
     ),
     ...Object.values(others).map(({ store }) => store.subscribe(() => listener.onOther())),

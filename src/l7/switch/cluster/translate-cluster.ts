@@ -14,19 +14,19 @@ import {
   isIngressRoute,
   listPasswordSecrets,
   maxPasswordSecrets,
-  reservesHosts,
+  reservesHostnames,
   validateListeners,
   needsSwitch,
   keepsClientAddresses,
   clientPreservingMethod,
   listCertificateWarnings,
-  type CertificateRights,
+  type SecretAccessLookups,
 } from '#gateway';
 import { createServerPolicy, defaultDrainSettings, type ClusterFacts, type NamespaceLabels } from '#plan';
 import { findProxySenders, requestPolicyOf } from '../desired/gateway-policy.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import type { BoundPort, SwitchObjects } from '../desired/switch-objects.ts';
-import { clientCasOf, ingressSecretsOf, secretsOf } from '../desired/open-ports.ts';
+import { clientCasOf, ingressSecretsOf, listenerSecretsOf } from '../desired/open-ports.ts';
 import { Translation, type RuntimeFacts } from '../desired/translate.ts';
 import { findServers, type EndpointLookups } from './service-servers.ts';
 
@@ -36,7 +36,7 @@ export interface ClusterObjects
     EndpointLookups,
     Omit<
       SwitchObjects,
-      'ports' | 'gateways' | 'labelsOf' | 'gatewaysOf' | 'endpointsOf' | 'mayServe' | 'proxySendersOf'
+      'ports' | 'gateways' | 'labelsOf' | 'gatewaysOf' | 'endpointsOf' | 'mayUseAsServer' | 'proxySendersOf'
     > {
   readonly switchServices: readonly SwitchServiceRecord[];
   readonly cluster: ClusterFacts;
@@ -62,13 +62,13 @@ export function translateCluster(
     namespaceLabels,
   });
   // Clients cannot reach a loopback or link-local address.
-  const reachable = ownAddresses.filter(
+  const reachableAddresses = ownAddresses.filter(
     (address) => policy.rejectionOf({ address, namespace: '', isPod: true, ports: [] }) === undefined,
   );
   const switchObjects: SwitchObjects = {
     ...objects,
     ...certificateRightsOf(objects),
-    ports: listPorts(objects, reachable),
+    ports: listPorts(objects, reachableAddresses),
     // In a cluster, directors apply SNAT unless a Gateway asks to keep client addresses.
     hasSourceNat: true,
     wantsClientAddresses: (gateway) =>
@@ -88,7 +88,7 @@ export function translateCluster(
       object: { kind: 'Service', namespace: ref.namespace, name: ref.name },
       servers: findServers(ref, port, { lookups: objects, policy, drainsOnCordon }),
     }),
-    mayServe: (namespace, { ip: address, port }) =>
+    mayUseAsServer: (namespace, { ip: address, port }) =>
       policy.rejectionOf({ address, namespace, isPod: false, ports: [{ port, endPort: port }] }, objects) ===
       undefined,
   };
@@ -113,10 +113,10 @@ export function snatRemedyOf(
 }
 
 /** The Secrets with certificates that Gateways may present, as `namespace/name`. */
-export function findSecrets(objects: ClusterObjects): ReadonlySet<string> {
+export function findCertificateSecrets(objects: ClusterObjects): ReadonlySet<string> {
   const withLabels = { ...objects, labelsOf: (namespace: string) => objects.namespaceLabels.get(namespace) };
   return new Set(
-    listSecrets(objects).flatMap(({ gateway, listener, secrets }) => [
+    listListenerSecrets(objects).flatMap(({ gateway, listener, secrets }) => [
       ...secrets,
       ...[findBackendClientCertificate(gateway, objects)].filter((ref) => typeof ref === 'string'),
       ...ingressSecretsOf(gateway, listener, withLabels).keys(),
@@ -143,13 +143,15 @@ export function findPasswordSecrets(
 
 /** The ConfigMaps with which Gateways verify their clients, as `namespace/name`. */
 export function findClientCas(objects: ClusterObjects): readonly string[] {
-  return listSecrets(objects).flatMap(({ gateway, listener }) => clientCasOf(gateway, listener, objects));
+  return listListenerSecrets(objects).flatMap(({ gateway, listener }) =>
+    clientCasOf(gateway, listener, objects),
+  );
 }
 
 /** Returns warnings about certificates that clients reject, or soon will, keyed by `listenerReportKey`. */
 export function findCertificateWarnings(objects: ClusterObjects, nowMs: number): ReadonlyMap<string, string> {
   return new Map(
-    listSecrets(objects).flatMap(({ gateway, listener: { name, hostname }, secrets }) => {
+    listListenerSecrets(objects).flatMap(({ gateway, listener: { name, hostname }, secrets }) => {
       const warnings = secrets.flatMap((secret) => {
         const certificate = objects.certificate(secret);
         return certificate === undefined
@@ -162,7 +164,7 @@ export function findCertificateWarnings(objects: ClusterObjects, nowMs: number):
 }
 
 /** Lists the Secrets of each listener of the served Gateways. */
-function listSecrets(
+function listListenerSecrets(
   objects: ClusterObjects,
 ): readonly { gateway: GatewayRecord; listener: GatewayListener; secrets: readonly string[] }[] {
   const rights = certificateRightsOf(objects);
@@ -173,7 +175,7 @@ function listSecrets(
     return gateway.listeners.map((listener) => ({
       gateway,
       listener,
-      secrets: secretsOf(gateway, listener, rights),
+      secrets: listenerSecretsOf(gateway, listener, rights),
     }));
   });
 }
@@ -190,10 +192,10 @@ function listPorts(objects: ClusterObjects, ownAddresses: readonly IpAddress[]):
         port,
         binds: ownAddresses.map((ip) => formatSocket(ip, switchPort)).toSorted(),
         listeners: validateListeners(gateway, { hasSwitches: true })
-          .filter(reservesHosts)
+          .filter(reservesHostnames)
           .filter(({ listener }) => listener.port === port && needsSwitch(listener))
-          // A listener with a problem is closed: it serves nobody, but keeps the requests for its hosts from listeners
-          // with wider hostnames.
+          // A listener with a problem is closed. It serves nobody, and the requests for its hostnames must not fall
+          // through to a listener with a wider hostname.
           .map(({ listener: { name }, problem }) => ({ gateway, name, isClosed: problem !== undefined })),
         drainMs: defaultDrainSettings.timeoutMs,
       };
@@ -214,7 +216,7 @@ function listQuotaGateways(objects: ClusterObjects): readonly GatewayRecord[] {
   });
 }
 
-function certificateRightsOf(objects: ClusterObjects): CertificateRights {
+function certificateRightsOf(objects: ClusterObjects): SecretAccessLookups {
   return {
     grantsOf: (namespace) => objects.grantsOf(namespace),
     listenerSetsOf: objects.listenerSetsOf,

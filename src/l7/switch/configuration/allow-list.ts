@@ -6,8 +6,8 @@ export interface AllowList {
   readonly isBehindNat: boolean;
 }
 
-const deny = 'http-request deny status 403 content-type text/plain string';
-const denyClient = String.raw`${deny} "This client address is not allowed.\n"`;
+const denyWithText = 'http-request deny status 403 content-type text/plain string';
+const denyClient = String.raw`${denyWithText} "This client address is not allowed.\n"`;
 
 /**
  * Returns the backend directives that deny the requests of clients outside the list. A trusted proxy may report the
@@ -19,7 +19,7 @@ export function formatAllowedRequests({ cidrs, isBehindNat }: AllowList): readon
     ...(isBehindNat
       ? [
           'http-request set-var(txn.peer) src',
-          String.raw`${deny} "This Gateway does not see client addresses.\n" if { var(txn.client),strcmp(txn.peer) 0 }`,
+          String.raw`${denyWithText} "This Gateway does not see client addresses.\n" if { var(txn.client),strcmp(txn.peer) 0 }`,
         ]
       : []),
     ...denyUnlisted(denyClient, 'var(txn.client)', cidrs),

@@ -6,7 +6,7 @@ import { configurationFile } from './listener.ts';
  * name contains a dot, so it cannot collide with the certificate folders, which are named after namespaces.
  */
 export function caCertificatesFile(pem: string): string {
-  return `authorities.d/${nameOf(pem)}`;
+  return `authorities.d/${hashedFileName(pem)}`;
 }
 
 /**
@@ -14,10 +14,10 @@ export function caCertificatesFile(pem: string): string {
  * `default-path` no longer applies, so it is addressed as the path of the configuration (`${.FILE}`) plus a suffix.
  */
 export function clientCertificateFile(pem: string): string {
-  return `${configurationFile}.${nameOf(pem)}`;
+  return `${configurationFile}.${hashedFileName(pem)}`;
 }
 
-function nameOf(pem: string): string {
+function hashedFileName(pem: string): string {
   return `${createHash('sha256').update(pem).digest('hex').slice(0, 16)}.pem`;
 }
 
@@ -36,12 +36,12 @@ export function listTlsFiles(configuration: string): readonly string[] {
  */
 export function formatBackendTls(
   { hostname }: { readonly hostname: string },
-  file: string,
+  caFile: string,
   clientFile?: string,
 ): string {
   const clientOption =
     clientFile === undefined ? '' : ` crt "\${.FILE}${clientFile.slice(configurationFile.length)}"`;
-  return `default-server ssl verify required ca-file ${file}${clientOption} sni str(${hostname}) verifyhost ${hostname}`;
+  return `default-server ssl verify required ca-file ${caFile}${clientOption} sni str(${hostname}) verifyhost ${hostname}`;
 }
 
 /** The backend line for TLS to servers that an administrator has exempted from verification. */

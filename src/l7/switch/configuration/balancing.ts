@@ -50,12 +50,12 @@ const schedulers: Readonly<Record<(typeof requestSchedulers)[number], readonly s
  * undefined.
  */
 export function findSchedulerProblem(scheduler: SchedulerName): string | undefined {
-  return linesOf(scheduler) === undefined
+  return schedulerLinesOf(scheduler) === undefined
     ? `is ${scheduler}, which only IPVS has; the L7 switch has ${requestSchedulers.join(', ')}`
     : undefined;
 }
 
-function linesOf(scheduler: SchedulerName): readonly string[] | undefined {
+function schedulerLinesOf(scheduler: SchedulerName): readonly string[] | undefined {
   const known = requestSchedulers.find((name) => name === scheduler);
   return known && schedulers[known];
 }
@@ -66,12 +66,12 @@ export function formatBalancing(
   { backend, scheme }: { readonly backend: string; readonly scheme: 'http' | 'https' },
 ): Balancing {
   const { scheduler = 'wrr', requests } = spec;
-  const sample = sampleOf(requests?.hashOn);
-  const schedulerLines = linesOf(scheduler) ?? [];
+  const hashExpression = hashExpressionOf(requests?.hashOn);
+  const schedulerLines = schedulerLinesOf(scheduler) ?? [];
   const hasProxies = (requests?.trustedProxies ?? []).length > 0;
   const balanceLines =
-    sample !== undefined
-      ? [`balance hash ${sample}`, 'hash-type consistent']
+    hashExpression !== undefined
+      ? [`balance hash ${hashExpression}`, 'hash-type consistent']
       : hasProxies && schedulerLines === hashByClient
         ? hashByForwardedClient
         : schedulerLines;
@@ -104,7 +104,7 @@ function secureBehindProxy(suffix: string): string {
 /** The balancing lines for TCP connections, which have neither cookies nor headers. */
 export function formatConnectionBalancing(policy: RequestPolicy | undefined): readonly string[] {
   const { spec = {} } = policy ?? {};
-  return [...(linesOf(spec.scheduler ?? 'wrr') ?? []), ...formatSlowStart(spec)];
+  return [...(schedulerLinesOf(spec.scheduler ?? 'wrr') ?? []), ...formatSlowStart(spec)];
 }
 
 /** Slow start applies to servers that are added while HAProxy runs. */
@@ -119,7 +119,7 @@ function formatSlowStart(spec: RequestPolicy['spec']): readonly string[] {
  * Returns the HAProxy expression whose value is hashed. A path segment is read from `txn.path`, because a filter may
  * have changed the path itself.
  */
-function sampleOf(
+function hashExpressionOf(
   hashOn: NonNullable<BalancingPolicyResource['spec']['requests']>['hashOn'],
 ): string | undefined {
   if (hashOn?.pathSegment !== undefined) return `var(txn.path),field(${hashOn.pathSegment + 1},/)`;

@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { isCryptHash, type Passwords } from '#api';
-import { quoted } from './quote.ts';
+import { toSampleExpression } from './quote.ts';
 
 /**
  * A backend lists its users in a comment that begins with this marker. `listUserlists` builds the `userlist` sections
@@ -26,7 +26,7 @@ export function formatBasicAuth(realm: string, passwords: Passwords): readonly s
     ...(cryptUsers
       ? [
           userlistMarker + join(cryptUsers),
-          `http-request set-var(txn.known) bool(true) if ${hasShortCredentials} { http_auth(${nameOf(join(cryptUsers))}) }`,
+          `http-request set-var(txn.known) bool(true) if ${hasShortCredentials} { http_auth(${userlistNameOf(join(cryptUsers))}) }`,
         ]
       : []),
     ...(apacheUsers
@@ -36,7 +36,7 @@ export function formatBasicAuth(realm: string, passwords: Passwords): readonly s
           '.endif',
         ]
       : []),
-    String.raw`http-request return status 401 content-type text/plain string "This needs a password.\n" hdr www-authenticate %[${quoted(challenge)}] if !{ var(txn.known) -m found }`,
+    String.raw`http-request return status 401 content-type text/plain string "This needs a password.\n" hdr www-authenticate %[${toSampleExpression(challenge)}] if !{ var(txn.known) -m found }`,
   ];
 }
 
@@ -52,12 +52,12 @@ export function listUserlists(
     backends.flatMap(({ lines }) => lines.filter((line) => line.startsWith(userlistMarker))),
   );
   return Array.from(comments, (line) => line.slice(userlistMarker.length)).map((users) => [
-    `userlist ${nameOf(users)}`,
+    `userlist ${userlistNameOf(users)}`,
     users.split(',').map((user) => `user ${user.replace(':', " password '")}'`),
   ]);
 }
 
-function nameOf(users: string): string {
+function userlistNameOf(users: string): string {
   return `u${hash('sha256', users).slice(0, 32)}`;
 }
 

@@ -12,7 +12,7 @@ export interface ServedCertificate {
    * certificate to their own RSA certificate.
    * @default none
    */
-  readonly except?: readonly string[];
+  readonly excludedNames?: readonly string[];
   /** Whether it comes from an Ingress. Such a certificate belongs to a tenant, and is never the default. */
   readonly isOfIngress?: boolean;
 }
@@ -71,19 +71,19 @@ export function certificateListFile(listener: number): string {
  * listeners, as far as they fit.
  */
 const maxNamesPerLine = 150;
-const maxExceptBytes = 24_000;
+const maxExcludedBytes = 24_000;
 
-function formatExcept(names: readonly string[]): readonly string[] {
+function formatExcludedNames(names: readonly string[]): readonly string[] {
   let bytes = 0;
-  return names.filter((name) => (bytes += name.length + 2) <= maxExceptBytes).map((name) => `!${name}`);
+  return names.filter((name) => (bytes += name.length + 2) <= maxExcludedBytes).map((name) => `!${name}`);
 }
 
 /** @param certificates the first one serves clients without SNI, if there is a listener for all hosts */
 function formatCertificateList(certificates: readonly ServedCertificate[]): string {
   return certificates
-    .flatMap(({ file, hostNames, except = [] }) =>
+    .flatMap(({ file, hostNames, excludedNames = [] }) =>
       (hostNames.length === 0 ? [[]] : splitIntoChunks(hostNames, maxNamesPerLine)).map((names) => {
-        const filters = names.length === 0 ? ['!*'] : [...names, ...formatExcept(except)];
+        const filters = names.length === 0 ? ['!*'] : [...names, ...formatExcludedNames(excludedNames)];
         return `${file} ${filters.join(' ')}\n`;
       }),
     )

@@ -7,7 +7,8 @@ import { toBase64 } from './quote.ts';
  * Converts a condition to HAProxy ACLs, which must all match. Header and parameter names contain only safe characters.
  */
 export function formatCondition(condition: Condition): readonly string[] {
-  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie, isDrawn } = condition;
+  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie, isRandomShare } =
+    condition;
   return [
     ...(isGrpc === true ? ['{ req.fhdr(content-type),lower -m beg application/grpc }'] : []),
     ...(method === undefined ? [] : [`{ method ${method} }`]),
@@ -21,8 +22,8 @@ export function formatCondition(condition: Condition): readonly string[] {
       ...testValue(`${firstValueOf(parameter.name)},url_dec(1)`, parameter),
     ]),
     ...(cookie === undefined ? [] : [`{ req.cook(${cookie}) -m found }`]),
-    // A condition that `isDrawn` matches a random share of the requests, which is how a canary gets its weight.
-    ...(isDrawn ? randomDrawAcls : []),
+    // A condition that `isRandomShare` matches a random share of the requests, which is how a canary gets its weight.
+    ...(isRandomShare ? randomDrawAcls : []),
   ];
 }
 

@@ -3,9 +3,14 @@ import { listUserlists } from './basic-auth.ts';
 import { formatFrontend } from './frontends.ts';
 import { socketFolderVariable, type Listener, type ProcessSettings } from './listener.ts';
 import { formatLimitsVariable, limitOpenRequests, type BackendClass } from './open-requests.ts';
-import { formatLimitSettings, hasLimits, limitTables } from './request-limits.ts';
+import { formatLimitSettings, hasRequestLimits, limitTables } from './request-limits.ts';
 import type { ConditionList } from './route-map.ts';
-import { connectionSettings, headerBytes, serverOptions, withConnectionRules } from './server-connections.ts';
+import {
+  connectionSettings,
+  maxHeaderBytes,
+  serverOptions,
+  withConnectionRules,
+} from './server-connections.ts';
 import { streamTimeoutLine, untimedTable } from './timeouts.ts';
 
 /** A backend section of the configuration. Routes refer to it by number. */
@@ -40,8 +45,8 @@ export const tcpModeLine = 'mode tcp';
 export const omittedSectionLine = '# left out';
 
 /**
- * The part of a buffer that a long body leaves free. It holds 8000 bytes from header filters, a new path, and our own
- * headers.
+ * The part of a buffer that a long body leaves free. It has room for 8000 bytes from header filters, a new path, and
+ * our own headers.
  */
 const reservedBufferBytes = 10_240;
 
@@ -49,10 +54,10 @@ const reservedBufferBytes = 10_240;
 const emptySlotAddress = withPortAsOffset('0.0.0.0:1');
 
 /**
- * A connection that is busy while its slot gets another server stays in the slot's connection pool. HAProxy 2.6 then
- * sends it requests for the new server, which may belong to another tenant. It compares addresses only if the server
- * port is written as an offset from the client's destination port (`connect_server` in its backend.c), so that port is
- * set to 0.
+ * If a connection is busy while its slot gets another server, it stays in the slot's connection pool. HAProxy 2.6 then
+ * sends requests for the new server over it, although that server may belong to another tenant. HAProxy compares the
+ * address of a pooled connection only if the server's port is written as an offset from the client's destination port
+ * (`connect_server` in its backend.c). So ports are written as offsets, and this line sets the destination port to 0.
  */
 const zeroDestinationPort = 'tcp-request content set-dst-port int(0)';
 
@@ -75,14 +80,14 @@ export function formatConfiguration(
   const usesLua = needsLua(backends);
   return [
     '# lvs-operator writes this file. It is replaced at the next change of a route.',
-    section('global', [
+    formatSection('global', [
       `description ${configurationHash}`,
       'default-path config',
       `setenv ${socketFolderVariable} ${settings.socketFolder}`,
       'expose-experimental-directives',
       `stats socket ${socket} mode 600 level admin expose-fd listeners`,
       'stats timeout 1m',
-      `tune.bufsize ${headerBytes + reservedBufferBytes}`,
+      `tune.bufsize ${maxHeaderBytes + reservedBufferBytes}`,
       `tune.maxrewrite ${reservedBufferBytes}`,
       // Each cookie that a response sets counts as one header.
       'tune.http.maxhdr 256',
@@ -113,8 +118,8 @@ export function formatConfiguration(
       `set-var ${formatLimitsVariable(backends)}`,
       ...(uid === undefined ? [] : [`uid ${uid}`, `gid ${uid}`]),
     ]),
-    ...listUserlists(backends).map(([title, users]) => section(title, users)),
-    section('defaults common', [
+    ...listUserlists(backends).map(([title, users]) => formatSection(title, users)),
+    formatSection('defaults common', [
       'mode http',
       // HAProxy changes its defaults between versions: from 3.3, it balances at random.
       'balance roundrobin',
@@ -147,25 +152,28 @@ export function formatConfiguration(
       'retry-on conn-failure empty-response',
     ]),
     // HAProxy warns if the same defaults are used both by name and by position.
-    section('defaults from common', []),
+    formatSection('defaults from common', []),
     ...listeners.map((listener, index) => {
-      const number = index + 1;
-      return section(`frontend l${number}`, formatFrontend(listener, { number, conditionLists, settings }));
+      const listenerNumber = index + 1;
+      return formatSection(
+        `frontend l${listenerNumber}`,
+        formatFrontend(listener, { listenerNumber, conditionLists, settings }),
+      );
     }),
-    ...(usesLua ? [section('frontend authorize', formatAuthFrontend(backends, settings))] : []),
-    section('backend none', [
+    ...(usesLua ? [formatSection('frontend authorize', formatAuthFrontend(backends, settings))] : []),
+    formatSection('backend none', [
       // This stick table counts open requests and connections, such as those of rules without timeouts.
       untimedTable,
       'http-request deny status 404 content-type text/plain string "No route matches.\\n"',
     ]),
-    ...(hasLimits(backends) ? limitTables.map(([title, table]) => section(title, [table])) : []),
+    ...(hasRequestLimits(backends) ? limitTables.map(([title, table]) => formatSection(title, [table])) : []),
     ...Object.entries(limitOpenRequests(expectedConnections)).map(([name, rules]) =>
-      section(`defaults ${name} from common`, rules),
+      formatSection(`defaults ${name} from common`, rules),
     ),
     ...backends.flatMap(({ lines, slots, weights }, index) =>
       lines[0] === omittedSectionLine
         ? []
-        : section(`backend b${index + 1} from ${defaultsOf(lines, slots.length > 0)}`, [
+        : formatSection(`backend b${index + 1} from ${defaultsOf(lines, slots.length > 0)}`, [
             ...(slots.length === 0 ? [] : [zeroDestinationPort]),
             // Other protocols than HTTP may continue after a half-close.
             ...(lines.includes(tcpModeLine)
@@ -191,6 +199,6 @@ function defaultsOf(lines: readonly string[], hasSlots: boolean): BackendClass {
   return lines.includes(streamTimeoutLine) ? 'streams' : 'requests';
 }
 
-function section(title: string, lines: readonly string[]): string {
+function formatSection(title: string, lines: readonly string[]): string {
   return `${title}\n${lines.map((line) => `  ${line}\n`).join('')}`;
 }

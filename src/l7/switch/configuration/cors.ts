@@ -1,6 +1,6 @@
 import type { HttpFilterSettings } from '#api';
-import { joinLines } from './header-lines.ts';
-import { quoted } from './quote.ts';
+import { joinedHeaderExpression } from './header-lines.ts';
+import { toSampleExpression } from './quote.ts';
 
 /** `txn.origin` is set only if the origin of the request is allowed. */
 const isAllowed = '{ var(txn.origin) -m found }';
@@ -12,16 +12,23 @@ const isPreflight = '{ var(txn.preflight) -m found }';
  */
 export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly string[] {
   const { allowOrigins, allowCredentials, allowMethods, allowHeaders, exposeHeaders, maxAge } = settings;
-  const set = (name: string, value: string, ...tests: readonly string[]) =>
+  const setHeader = (name: string, value: string, ...tests: readonly string[]) =>
     `http-after-response set-header access-control-${name} ${value} if ${[isAllowed, ...tests].join(' ')}`;
-  const setList = (name: string, names: readonly string[], ...tests: readonly string[]) =>
-    names.length === 0 ? [] : [set(name, `%[${quoted(names.join(', '))}]`, ...tests)];
-  // For `*`, the response repeats what the preflight request asks for. With credentials, browsers would take a `*`
-  // literally, and the repetition is right without them too.
-  const allow = (name: string, names: readonly string[], requestedVariable: string) =>
+  const setListHeader = (name: string, names: readonly string[], ...tests: readonly string[]) =>
+    names.length === 0 ? [] : [setHeader(name, `%[${toSampleExpression(names.join(', '))}]`, ...tests)];
+  // For `*`, the response repeats what the preflight request asks for. Browsers take a `*` literally if the request has
+  // credentials, whereas the repetition works with and without credentials.
+  const setAllowHeader = (name: string, names: readonly string[], requestedVariable: string) =>
     names.includes('*')
-      ? [set(name, `%[var(${requestedVariable})]`, isPreflight, `{ var(${requestedVariable}) -m found }`)]
-      : setList(name, names, isPreflight);
+      ? [
+          setHeader(
+            name,
+            `%[var(${requestedVariable})]`,
+            isPreflight,
+            `{ var(${requestedVariable}) -m found }`,
+          ),
+        ]
+      : setListHeader(name, names, isPreflight);
   return [
     ...allowOrigins.map(
       (origin) =>
@@ -29,18 +36,18 @@ export function formatCors(settings: HttpFilterSettings<'CORS'>): readonly strin
     ),
     'http-request set-var(txn.preflight) req.fhdr(access-control-request-method) if { method OPTIONS } { req.fhdr(origin) -m found }',
     `http-request set-var(txn.preflight_headers) req.fhdr(access-control-request-headers) if ${isPreflight}`,
-    `http-request set-var(txn.preflight_headers) ${joinLines('access-control-request-headers')} if ${isPreflight} { req.fhdr_cnt(access-control-request-headers) gt 1 }`,
+    `http-request set-var(txn.preflight_headers) ${joinedHeaderExpression('access-control-request-headers')} if ${isPreflight} { req.fhdr_cnt(access-control-request-headers) gt 1 }`,
     `http-request return status 204 if ${isPreflight}`,
     'http-after-response del-header access-control- -m beg',
     ...(allowCredentials && exposeHeaders.includes('*')
-      ? [set('expose-headers', '%[res.hdr_names]', `!${isPreflight}`)]
-      : setList('expose-headers', exposeHeaders)),
-    set('allow-origin', '%[var(txn.origin)]'),
-    ...(allowCredentials ? [set('allow-credentials', 'true')] : []),
-    ...allow('allow-methods', allowMethods, 'txn.preflight'),
-    ...allow('allow-headers', allowHeaders, 'txn.preflight_headers'),
-    set('max-age', String(maxAge), isPreflight),
-    // A cache must not give one origin the response for another, nor the one for a request without an origin.
+      ? [setHeader('expose-headers', '%[res.hdr_names]', `!${isPreflight}`)]
+      : setListHeader('expose-headers', exposeHeaders)),
+    setHeader('allow-origin', '%[var(txn.origin)]'),
+    ...(allowCredentials ? [setHeader('allow-credentials', 'true')] : []),
+    ...setAllowHeader('allow-methods', allowMethods, 'txn.preflight'),
+    ...setAllowHeader('allow-headers', allowHeaders, 'txn.preflight_headers'),
+    setHeader('max-age', String(maxAge), isPreflight),
+    // A cache must not reuse this response for another origin, nor for a request without an origin.
     'http-after-response add-header vary Origin if !{ res.hdr(vary) -i -m str origin * }',
   ];
 }

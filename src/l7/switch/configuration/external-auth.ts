@@ -11,7 +11,7 @@ import { luaScriptSuffix } from './lua-script.ts';
 import { checksPasswordsInLua } from './basic-auth.ts';
 import { socketFolderVariable, type ProcessSettings } from './listener.ts';
 import { limitsBodyInLua } from './request-limits.ts';
-import { relaxParser } from './request-rules.ts';
+import { relaxedParserOptions } from './request-rules.ts';
 import { alwaysReuse } from './server-connections.ts';
 
 const authorizerMarker = 'description authorizer ';
@@ -22,7 +22,7 @@ const authorizeAction = 'http-request lua.authorize ';
  * the backend's number, because that may change while their directives stay the same.
  * @param identity any text that differs between the backends of authorization servers
  */
-export function formatAuthorizer(identity: string): {
+export function formatAuthorizerBackend(identity: string): {
   readonly id: string;
   readonly lines: readonly string[];
 } {
@@ -93,7 +93,8 @@ export function needsLua(backends: Sections): boolean {
 
 /** The directives for the section `global`. Each thread has its own interpreter, so none waits for another. */
 export function formatLuaSettings({ handOverKey }: ProcessSettings): readonly string[] {
-  // Several L7 switches may share the folder.
+  // Several L7 switches may share the socket folder, so the socket's name is derived from `handOverKey`, the secret of
+  // this HAProxy.
   const name = hash('sha256', `authorize ${handOverKey}`).slice(0, 12);
   return [
     `setenv LVS_AUTH_SOCKET "unix@\${${socketFolderVariable}}/${name}.sock"`,
@@ -115,7 +116,7 @@ export function formatAuthFrontend(
   { uid, handOverKey }: ProcessSettings,
 ): readonly string[] {
   return [
-    ...relaxParser,
+    ...relaxedParserOptions,
     `bind "\${LVS_AUTH_SOCKET}" mode 600${uid === undefined ? '' : ` uid ${uid}`}`,
     `http-request deny status 503 if !{ req.hdr(x-lvs-authorizer,1) -m str ${handOverKey} }`,
     'http-request set-var(txn.to) req.hdr(x-lvs-authorizer,2)',

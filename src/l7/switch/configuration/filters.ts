@@ -8,7 +8,7 @@ import {
 import { countSegments, normalizePath } from '#gateway/pure';
 import { formatCors } from './cors.ts';
 import { formatExternalAuth } from './external-auth.ts';
-import { quoted } from './quote.ts';
+import { toSampleExpression } from './quote.ts';
 
 /** Where the filters of a rule apply. */
 export interface FilterContext {
@@ -33,7 +33,7 @@ export function formatFilters(
 }
 
 /** A request without Host is invalid, so filters do not remove that header. */
-export const isHost = (name: string): boolean => name.toLowerCase() === 'host';
+export const isHostHeader = (name: string): boolean => name.toLowerCase() === 'host';
 
 /**
  * The formatter of each filter type. The mapped type makes the compiler demand one for every type that the API accepts.
@@ -45,7 +45,10 @@ const formatters: {
   ) => readonly string[];
 } = {
   RequestHeaderModifier: (settings) =>
-    changeHeaders('http-request', { ...settings, remove: settings.remove.filter((name) => !isHost(name)) }),
+    changeHeaders('http-request', {
+      ...settings,
+      remove: settings.remove.filter((name) => !isHostHeader(name)),
+    }),
   ResponseHeaderModifier: (settings) => changeHeaders('http-after-response', settings),
   RequestRedirect: redirect,
   URLRewrite: rewrite,
@@ -68,8 +71,8 @@ function changeHeaders(
   { set, add, remove }: HttpFilterSettings<'RequestHeaderModifier'>,
 ): readonly string[] {
   return [
-    ...set.map(({ name, value }) => `${verb} set-header ${name} %[${quoted(value)}]`),
-    ...add.map(({ name, value }) => `${verb} add-header ${name} %[${quoted(value)}]`),
+    ...set.map(({ name, value }) => `${verb} set-header ${name} %[${toSampleExpression(value)}]`),
+    ...add.map(({ name, value }) => `${verb} add-header ${name} %[${toSampleExpression(value)}]`),
     ...remove.map((name) => `${verb} del-header ${name}`),
   ];
 }
@@ -86,12 +89,12 @@ function rewrite(
 
 function changePath(change: HttpPathChange, { prefix }: FilterContext): readonly string[] {
   if (change.type === 'ReplaceFullPath')
-    return [`http-request set-path %[${quoted(toAbsolutePath(change.replaceFullPath))}]`];
+    return [`http-request set-path %[${toSampleExpression(toAbsolutePath(change.replaceFullPath))}]`];
   // The client may have escaped characters of the prefix, so only the number of its segments is known.
   const setRestVariable = `http-request set-var(txn.rest) 'path,regsub("^(?:/[^/]*){${countSegments(prefix)}}",)'`;
   const replacement = toAbsolutePath(normalizePath(change.replacePrefixMatch)).replace(/\/$/, '');
   if (replacement !== '')
-    return [setRestVariable, `http-request set-path %[${quoted(replacement)}]%[var(txn.rest)]`];
+    return [setRestVariable, `http-request set-path %[${toSampleExpression(replacement)}]%[var(txn.rest)]`];
   // The rest of the path may be empty, which is not a valid path.
   return [
     setRestVariable,

@@ -3,14 +3,14 @@ import { matchNetworks, unmapIpv4Address } from './allow-list.ts';
 import { certificateListFile } from './certificate-list.ts';
 import type { Listener, ListenerTls, ProcessSettings } from './listener.ts';
 import { formatLogging } from './log-format.ts';
-import { relaxParser, requestRules } from './request-rules.ts';
+import { relaxedParserOptions, requestRules } from './request-rules.ts';
 import type { ConditionList } from './route-map.ts';
-import { connectionRules, earlyRules, setRequestedHost, routingRules } from './routing-rules.ts';
+import { connectionRules, fastPathRules, setRequestedHost, routingRules } from './routing-rules.ts';
 import { sessionKeysFile } from './session-keys.ts';
 import { declareGrpcNamespaces, untimedQuota } from './timeouts.ts';
 
 export interface FrontendOptions {
-  readonly number: number;
+  readonly listenerNumber: number;
   readonly conditionLists: readonly ConditionList[];
   readonly settings: ProcessSettings;
 }
@@ -39,28 +39,28 @@ const unmapSource = `tcp-request session set-src ${unmapIpv4Address('src')}`;
  */
 export function formatFrontend(
   listener: Listener,
-  { number, conditionLists, settings }: FrontendOptions,
+  { listenerNumber, conditionLists, settings }: FrontendOptions,
 ): readonly string[] {
   const { port, binds, wildcardLabels, tls, routesBy, socket, trustedProxies, grpcTenants } = listener;
-  const tlsOptions = formatTls(listener, number, settings);
+  const tlsOptions = formatTls(listener, listenerNumber, settings);
   const trustsProxies = trustedProxies.length > 0;
   const routing = {
-    listener: number,
+    listener: listenerNumber,
     wildcardLabels,
     conditionLists,
     trustsProxies,
-    hasStreams: grpcTenants.length > 0,
-    // The limit of open requests of one namespace for rules without timeouts.
-    maxUntimed: untimedQuota(settings.maxConnections),
+    hasGrpcRoute: grpcTenants.length > 0,
+    // How many requests one namespace may have open on rules without client timeouts.
+    maxUntimedRequests: untimedQuota(settings.maxConnections),
     // Whether the hosts of the port are divided among several listeners.
-    isShared: tls?.isShared === true,
+    hasSeveralListeners: tls?.isShared === true,
   };
   return [
     ...(routesBy === 'Name'
       ? // A frontend that hands a connection over to another sends the key as the unique ID of the PROXY protocol.
         [...withoutHttp, `unique-id-format ${settings.handOverKey}`]
       : // `relaxParser` lets HTTP/1 clients send raw UTF-8 in a query.
-        [...relaxParser, noDelay]),
+        [...relaxedParserOptions, noDelay]),
     ...binds.map((bind) => `bind ${bind}${bind.startsWith('[') ? onlyIpv6 : ''}${tlsOptions}`),
     ...declareGrpcNamespaces(grpcTenants),
     ...formatLogging(listener, settings),
@@ -71,7 +71,7 @@ export function formatFrontend(
     // `::ffff:a.b.c.d` again if the proxy in front has named an IPv6 destination.
     ...(socket !== undefined && listener.proxySenders ? [unmapSource] : []),
     ...(routesBy === 'Name'
-      ? connectionRules({ listener: number, wildcardLabels, terminatesTls: tls !== undefined })
+      ? connectionRules({ listener: listenerNumber, wildcardLabels, terminatesTls: tls !== undefined })
       : sessionRulesFirst([
           setRequestedHost,
           ...requestRules(
@@ -81,7 +81,7 @@ export function formatFrontend(
               trustsProxies,
               checksClients: tls?.clientCheck !== undefined,
             },
-            earlyRules(routing),
+            fastPathRules(routing),
           ),
           ...routingRules(routing),
           'default_backend none',

@@ -12,9 +12,9 @@ import {
   type ResponseHeader,
   type TemplateVariable,
 } from '#api';
-import { quoted } from './quote.ts';
+import { toSampleExpression } from './quote.ts';
 import { nginxClientHeaderPattern } from './request-rules.ts';
-import { parentOrNul } from './request-target.ts';
+import { dotDotOrNulPattern } from './request-target.ts';
 
 const samplesByVariable: Readonly<Record<TemplateVariable, string>> = {
   scheme: 'req.fhdr(x-forwarded-proto)',
@@ -76,7 +76,7 @@ function setGroupVariable(pattern: string, group: number): string {
 function formatTemplate(template: string): string {
   return (parseTemplate(template) ?? [])
     .map((part) => {
-      if ('text' in part) return `%[${quoted(part.text)}]`;
+      if ('text' in part) return `%[${toSampleExpression(part.text)}]`;
       return 'group' in part ? `%[var(txn.group${part.group})]` : `%[${samplesByVariable[part.variable]}]`;
     })
     .join('');
@@ -101,7 +101,7 @@ function formatRewrite(template: string): readonly string[] {
     'http-request set-var-fmt(txn.target) /%[var(txn.target)] if !{ var(txn.target) -m beg / }',
     'http-request set-pathq %[var(txn.target)]',
     // From `/app(.*)` to `/public/$1`, the path `/app../x` would leave its folder.
-    `http-request deny deny_status 400 if { path -m reg '${parentOrNul}' }`,
+    `http-request deny deny_status 400 if { path -m reg '${dotDotOrNulPattern}' }`,
   ];
 }
 
@@ -118,6 +118,6 @@ function formatRedirect({
 
 function formatResponseHeader({ action, name, value }: ResponseHeader): string {
   if (action === 'Remove') return `http-after-response del-header ${name}`;
-  const line = `http-after-response ${action === 'Set' ? 'set' : 'add'}-header ${name} %[${quoted(value)}]`;
+  const line = `http-after-response ${action === 'Set' ? 'set' : 'add'}-header ${name} %[${toSampleExpression(value)}]`;
   return action === 'AddToSuccess' ? `${line} if { status lt 400 }` : line;
 }

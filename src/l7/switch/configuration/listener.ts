@@ -18,8 +18,8 @@ export interface Listener {
   /** The socket on which another listener hands over connections, or undefined if clients connect directly. */
   readonly socket: string | undefined;
   /**
-   * The handover socket that this listener would have if its port also had listeners of another TLS mode. HAProxy
-   * workers from before a reload may still use it.
+   * The socket on which this listener would get connections handed over if its port also had listeners of another TLS
+   * mode. HAProxy workers from before a reload may still use it.
    */
   readonly formerSocket?: string | undefined;
   /** Undefined if the listener has no connection limit of its own. */

@@ -14,8 +14,8 @@ const fields = {
   backend: '%b',
   // The name of HAProxy's entry for the server.
   slot: '%s',
-  // The chosen backend and rule, as `BACKEND@TAG@TENANT`. The tag is a short name of the rule, and the tenant one of
-  // its namespace.
+  // The chosen backend and rule, as `BACKEND@TAG@TENANT`. TAG is a short name of the rule, and TENANT a short name of
+  // the rule's namespace.
   target: '%[var(txn.to)]',
   serverAddress: '%si',
   serverPort: '%sp',
@@ -122,4 +122,4 @@ export function findLogPort(configuration: string): number | undefined {
  * A comment line that marks the backend that responds when all servers are drained. The log needs it, because an
  * invalid gRPC backend also responds with 503.
  */
-export const drainedTag = '# NoReadyServer';
+export const drainedBackendMarker = '# NoReadyServer';

@@ -1,11 +1,11 @@
 /**
  * Limits the open requests of each backend, so that a hung server cannot take the connections and file descriptors of
  * other backends. HAProxy's own limit counts connections, and one with HTTP/2 carries 100 requests.
- * A backend with few open requests is never limited. The busy backends share a budget, and each may have a multiple of
- * what is still free in it (Choudhury and Hahne's dynamic thresholds). So several hung backends still leave room for
- * one more.
- * A backend may use nearly all of an idle L7 switch, and only the requests of busy backends are counted, which saves
- * time.
+ *
+ * A backend with few open requests is never limited, and its requests are not counted, which saves time. The other
+ * (busy) backends share a budget, and each may have a multiple of what is still free in it (Choudhury and Hahne's
+ * dynamic thresholds). So one backend may use nearly all of an idle L7 switch, and several hung backends still leave
+ * room for one more.
  */
 
 /**
@@ -34,7 +34,7 @@ const tooManyResponse = String.raw`status 503 content-type text/plain string "Th
  * Is appended to `txn.to` (the chosen backend) when a TCP connection is rejected here. The connection has no status
  * that would tell the log why.
  */
-export const backendFullMark = '@full';
+export const backendFullSuffix = '@full';
 
 /**
  * The kinds of backends, by what they carry: HTTP requests, gRPC streams, requests to an authorization server
@@ -68,8 +68,9 @@ const isFull = (size: number, multiple: number): string =>
 
 /** Returns the rules that precede those of each backend of a class. */
 export function limitOpenRequests(maxConnections = 8000): Readonly<Record<BackendClass, readonly string[]>> {
-  const isOver = (limit: number): string => `{ be_conn gt ${limit} } { var(${limitsVariable}) -m bool }`;
-  const isBusy = isOver(Math.max(16, Math.floor(maxConnections / 64)));
+  const hasMoreOpenThan = (limit: number): string =>
+    `{ be_conn gt ${limit} } { var(${limitsVariable}) -m bool }`;
+  const isBusy = hasMoreOpenThan(Math.max(16, Math.floor(maxConnections / 64)));
   const readDirectCount = `{ ${count(directKey)},set-var(txn.open) -m found }`;
   // The last sixteenth is for the requests that are not counted.
   const lacksConnections = `${readDirectCount} { ${count(handedOverKey)},mul(2),add(txn.open),set-var(txn.open) -m found } ${isFull(Math.floor((maxConnections * 15) / 16), 24)}`;
@@ -88,7 +89,10 @@ export function limitOpenRequests(maxConnections = 8000): Readonly<Record<Backen
       ...limitConnections,
     ],
     // gRPC calls share their connections to servers, so the further calls of a client take only memory.
-    streams: [`http-request deny ${tooManyResponse} if ${isOver(4 * maxConnections)}`, ...limitConnections],
+    streams: [
+      `http-request deny ${tooManyResponse} if ${hasMoreOpenThan(4 * maxConnections)}`,
+      ...limitConnections,
+    ],
     // Each request to an authorization server takes a connection and three file descriptors.
     logins: [
       `http-request ${track('str(login)')} if ${isBusy}`,
@@ -97,7 +101,7 @@ export function limitOpenRequests(maxConnections = 8000): Readonly<Record<Backen
     connections: [
       `tcp-request content ${track(handedOverKey)} if ${isHandedOver}`,
       `tcp-request content ${track(directKey)}`,
-      `tcp-request content reject if ${isBusy} ${lacksConnections} { var(txn.to),concat(${backendFullMark}),set-var(txn.to) -m found }`,
+      `tcp-request content reject if ${isBusy} ${lacksConnections} { var(txn.to),concat(${backendFullSuffix}),set-var(txn.to) -m found }`,
     ],
     // A handover needs a second connection of HAProxy. Without this limit, a burst could take all connections, and each
     // client would wait for its second one.

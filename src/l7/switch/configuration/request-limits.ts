@@ -18,16 +18,16 @@ const bucketTable = 'buckets';
 const bodyFilter = 'filter lua.limit_body';
 
 /**
- * One of these is appended to `txn.to` (the chosen backend) of a rejected request, because its status does not always
- * tell the log why.
+ * A rejected request gets one of these suffixes on `txn.to`, the variable with the chosen backend. The access log reads
+ * the cause from it, because the status code does not always tell it.
  */
-export const limitMarks = { rate: '@rate', bodySize: '@size' } as const;
+export const rejectionSuffixes = { rate: '@rate', bodySize: '@size' } as const;
 const rejectionMessages = {
   rate: 'This client has sent too many requests.',
   bodySize: 'The body of this request is too large.',
 } as const;
 
-type Sections = readonly { readonly lines: readonly string[] }[];
+type BackendSections = readonly { readonly lines: readonly string[] }[];
 
 /** Returns the directives of a backend. As in nginx, a request that is too large does not count against a rate. */
 export function formatLimits({ maxBodyBytes, rateLimit }: IngressActions): readonly string[] {
@@ -37,7 +37,7 @@ export function formatLimits({ maxBodyBytes, rateLimit }: IngressActions): reado
   ];
 }
 
-export function hasLimits(backends: Sections): boolean {
+export function hasRequestLimits(backends: BackendSections): boolean {
   return backends.some(({ lines }) => lines.some((line) => line.includes(` table ${rejectionTable} `)));
 }
 
@@ -46,7 +46,7 @@ export function limitsBodyInLua(lines: readonly string[]): boolean {
 }
 
 /** Returns the directives for the section `global`. */
-export function formatLimitSettings(backends: Sections): readonly string[] {
+export function formatLimitSettings(backends: BackendSections): readonly string[] {
   const isNeeded = backends.some(({ lines }) => limitsBodyInLua(lines));
   return isNeeded ? ['.if version_atleast(3.0)', 'tune.stick-counters 4', '.endif'] : [];
 }
@@ -64,7 +64,7 @@ function trackRejections(counter: number, kind: LimitKind, condition: string): s
 /** @param acl the requests to count and deny */
 function countAndDeny(kind: LimitKind, acl: string, status: number): readonly string[] {
   return [
-    `http-request set-var(txn.to) var(txn.to),concat(${limitMarks[kind]}) if ${acl}`,
+    `http-request set-var(txn.to) var(txn.to),concat(${rejectionSuffixes[kind]}) if ${acl}`,
     trackRejections(1, kind, acl),
     `http-request sc-inc-gpc0(1) if ${acl}`,
     String.raw`http-request deny status ${status} content-type text/plain string "${rejectionMessages[kind]}\n" if ${acl}`,
@@ -118,7 +118,7 @@ function LimitBody:http_payload(txn, message)
   message:remove()
   if was_over then return end
   txn.f:sc_inc_gpc0(3)
-  txn:set_var('txn.to', txn:get_var('txn.to') .. '${limitMarks.bodySize}')
+  txn:set_var('txn.to', txn:get_var('txn.to') .. '${rejectionSuffixes.bodySize}')
   if self.has_response then txn:done() end
   txn:done({ status = 413, headers = { ['content-type'] = { 'text/plain' } }, body = '${rejectionMessages.bodySize}\\n' })
 end
@@ -139,10 +139,11 @@ const clockSlackMs = 10_000;
 const maxThreads = 4096;
 
 /**
- * A leaky bucket, as nginx has. HAProxy's `http_req_rate` would also count rejected requests, and allows no burst.
- * A client's entry has the number of admitted requests and, for each rate, a start time. The bucket is empty at the
- * start time plus one interval for each request. Threads share an entry without losing requests, because only the
- * number changes, atomically, while the bucket has content.
+ * Returns the directives for a leaky bucket, as nginx has. HAProxy's `http_req_rate` would also count rejected
+ * requests, and allows no burst.
+ * A client's entry in the stick table has the number of admitted requests (`gpc0`) and, for each rate, a start time
+ * (`gpt`). The bucket is empty at the start time plus one interval for each request. While the bucket has content, only
+ * the number changes, and it does so atomically. So threads can share an entry without losing requests.
  */
 function formatRateLimit({ ingress, rates, exempt }: RateLimit): readonly string[] {
   const id = hash('sha256', JSON.stringify([ingress, rates])).slice(0, 16);
@@ -163,6 +164,10 @@ function formatRateLimit({ ingress, rates, exempt }: RateLimit): readonly string
   ];
 }
 
+/**
+ * Returns the directives for one rate. `check` computes the level of the bucket and defines the ACL `too_fast`.
+ * `restart` stores a new start time if the bucket is new or has run empty.
+ */
 function formatBucket(
   { requests, per, burst }: RequestRate,
   index: number,

@@ -1,5 +1,5 @@
-import { joinLines } from './header-lines.ts';
-import { normalizeTarget, ordinaryTarget } from './request-target.ts';
+import { joinedHeaderExpression } from './header-lines.ts';
+import { normalizeTarget, ordinaryTargetPattern } from './request-target.ts';
 
 export interface RequestInput {
   readonly port: number;
@@ -14,7 +14,7 @@ export interface RequestInput {
  * Lets HTTP/1 clients send raw UTF-8 in a query, as curl does. The option also turns off HAProxy's checks of header
  * names, NUL, fragments, versions and absolute URLs, so `requestRules` repeat those.
  */
-export const relaxParser = [
+export const relaxedParserOptions = [
   '.if version_atleast(3.1)',
   'option accept-unsafe-violations-in-http-request',
   '.else',
@@ -110,7 +110,7 @@ function ordinaryTests(trustsProxies: boolean): readonly string[] {
   const otherLines = String.raw`(?:(?!(?:${names.join('|')}):)${headerName}: [^\n\x00]*+\n)*+`;
   return [
     String.raw`{ req.hdrs -i -m reg '^${otherLines}host: ${validHost}\r\n${otherLines}\r\n\z' }`,
-    `{ url -m reg '${ordinaryTarget}' }`,
+    `{ url -m reg '${ordinaryTargetPattern}' }`,
     'one_host',
     '{ req.ver -m str 1.0 1.1 2.0 }',
     '!{ method CONNECT }',
@@ -178,7 +178,7 @@ const trustedProxyRules = [
   'http-request set-var(txn.client) req.hdr_ip(x-forwarded-for,-1) if trusted { req.hdr_ip(x-forwarded-for,-1) -m found }',
   // `txn.chain` joins all lines of X-Forwarded-For, because some servers read only one line, and others reject several.
   'http-request set-var(txn.chain) req.fhdr(x-forwarded-for)',
-  `http-request set-var(txn.chain) ${joinLines('x-forwarded-for')} if { req.fhdr_cnt(x-forwarded-for) gt 1 }`,
+  `http-request set-var(txn.chain) ${joinedHeaderExpression('x-forwarded-for')} if { req.fhdr_cnt(x-forwarded-for) gt 1 }`,
   'http-request set-header x-forwarded-for "%[var(txn.chain)], %[src]" if { var(txn.chain) -m len gt 0 }',
   'http-request set-header x-forwarded-for %[src] if !{ var(txn.chain) -m len gt 0 }',
   // A chain of proxies may send a list, whose first value is what the client has used. It is put into lower case,

@@ -11,7 +11,7 @@ const separator = String.raw`(?:[/\x5c]|%2F|%5C)`;
  * Matches a `..` segment or a NUL byte in a normalized path, also if they are percent-encoded. HAProxy's decoder cannot
  * be used instead, because in 3.4 it fails at `%00`.
  */
-export const parentOrNul = `(?:^|${separator})[.][.](?:${separator}|;|%3B|$)|%00`;
+export const dotDotOrNulPattern = `(?:^|${separator})[.][.](?:${separator}|;|%3B|$)|%00`;
 /** Whatever some server would resolve as `/./` in a normalized path. */
 const dotSegments = `${separator}(?:[.](?:(?:;|%3B)[^/]*)?(?:${separator}|$))+`;
 /** Many servers ignore the parameters of a segment, and read any series of separators as one slash. */
@@ -24,8 +24,8 @@ const keptByNginx = String.raw`[;\x5c]|%3B|%5C`;
 /** An escape that normalization keeps, and that hides neither NUL, a separator nor parameters. */
 const normalEscape = '%(?:0[1-9A-F]|[189A-F][0-9A-F]|2[0-9A-C]|3[AC-F]|40|5[BDE]|60|7[BCDF])';
 const ordinarySegment = String.raw`/(?![./])(?:[^/?%;\x5c\x00-\x20#\x80-\xff]++|${normalEscape})*+`;
-/** A target that `normalizeTarget` would accept without changing its path. */
-export const ordinaryTarget = String.raw`^(?:https?://[A-Za-z0-9._:-]++)?(?:${ordinarySegment})++(?:[?][^\x00-\x20#]*+)?\z`;
+/** Matches an ordinary request target: one that `normalizeTarget` would accept without changing its path. */
+export const ordinaryTargetPattern = String.raw`^(?:https?://[A-Za-z0-9._:-]++)?(?:${ordinarySegment})++(?:[?][^\x00-\x20#]*+)?\z`;
 
 /** The test for a path that had `.` segments. `txn.dotted` holds it with them. */
 export const hadDotSegments = '{ var(txn.dotted) -m found }';
@@ -58,7 +58,7 @@ export function normalizeTarget(reject: (...tests: readonly string[]) => string)
     // with one, HAProxy 2.6 and 3.0 silently merge slashes instead.
     'http-request normalize-uri percent-decode-unreserved',
     'http-request normalize-uri percent-to-uppercase',
-    reject(`{ path -m reg '${parentOrNul}' }`),
+    reject(`{ path -m reg '${dotDotOrNulPattern}' }`),
     `http-request set-var(txn.dotted) path if !ordinary { path -m reg '${dotSegments}' }`,
     `http-request set-var(txn.sent,ifnotset) pathq if ${hadDotSegments}`,
     `http-request set-var(txn.resolved) 'path,regsub("${dotSegments}",/,g)' if ${hadDotSegments}`,
@@ -69,7 +69,7 @@ export function normalizeTarget(reject: (...tests: readonly string[]) => string)
 }
 
 /** Restores the path and query that the client has sent. It must follow the routing, and precede the filters. */
-export const restoreTarget = 'http-request set-pathq %[var(txn.sent)] if { var(txn.sent) -m found }';
+export const restoreRequestTarget = 'http-request set-pathq %[var(txn.sent)] if { var(txn.sent) -m found }';
 
 /**
  * If `normalizeTarget` rejects a path, returns the reason as text that continues "the path …". Otherwise returns
@@ -77,7 +77,9 @@ export const restoreTarget = 'http-request set-pathq %[var(txn.sent)] if { var(t
  */
 export function findPathProblem(path: string): string | undefined {
   if (badEscape.test(path)) return 'has a "%" without two hexadecimal digits';
-  return new RegExp(parentOrNul).test(normalizePath(path)) ? 'has a segment "..", or a NUL byte' : undefined;
+  return new RegExp(dotDotOrNulPattern).test(normalizePath(path))
+    ? 'has a segment "..", or a NUL byte'
+    : undefined;
 }
 
 /** Returns what `txn.lax` would hold for a path without `.` segments. */

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { compareText, splitIntoChunks } from '#base';
-import { listOutcomes, type Decision, type HostTable } from '../routes/route-table.ts';
+import { listOutcomes, type RoutingDecision, type HostTable } from '../routes/route-table.ts';
 import { toPercentages } from '../routes/share.ts';
 import { Tally, type UseDelta } from '../routes/tally.ts';
 import { formatCondition } from './conditions.ts';
 
 /** The backends that share the requests of a match, each with its number in HAProxy's configuration and its weight. */
-export type Shares = readonly {
+export type BackendShares = readonly {
   readonly backend: number;
   readonly weight: number;
   /** Identifies the rule in the log, because rules share backends. */
@@ -18,10 +18,10 @@ export type Shares = readonly {
 }[];
 
 /** Begins the tag of a protected rule, which turns some clients away, for example by a login. */
-export const protectedMark = '~';
+export const protectedTagPrefix = '~';
 
 /**
- * The conditions of a `Decision`, such as tests of headers, as they appear in HAProxy's configuration. A decision says
+ * The conditions of a `RoutingDecision`, such as tests of headers, as they appear in HAProxy's configuration. A decision says
  * how the requests for one host and path are routed. Many decisions can share one list.
  */
 export interface ConditionList {
@@ -42,7 +42,7 @@ export interface ConditionList {
 }
 
 /** The keys and values of the map. They can change without a reload, but condition lists cannot. */
-export type Entries = readonly (readonly [string, string])[];
+export type MapEntries = readonly (readonly [string, string])[];
 
 /** A host of a listener, or one of its paths. */
 export interface MapLocation {
@@ -56,10 +56,10 @@ export interface MapLocation {
 
 /** Entries that change together. The row stays the same object until they may have changed. */
 export interface MapRow<Outcome> {
-  readonly entries: Entries;
+  readonly entries: MapEntries;
   /** Undefined for the `w/` entries, which split requests by weight. */
   readonly location?: MapLocation;
-  readonly decision?: Decision<Outcome>;
+  readonly decision?: RoutingDecision<Outcome>;
   /** For each split by weight in the decision, the percentages of its backends. */
   readonly weightSplits?: readonly (readonly number[])[];
 }
@@ -68,7 +68,7 @@ export interface MapRow<Outcome> {
  * The limit of conditional outcomes per map entry. An entry must fit into one command, and 16 shares take up to 520
  * bytes.
  */
-export const outcomesInEntry = 16;
+export const maxOutcomesPerEntry = 16;
 
 /**
  * Keeps the tables of all listeners as one HAProxy map:
@@ -87,7 +87,7 @@ export const outcomesInEntry = 16;
  * case. One with a `byLength` is `!BYLENGTH!DECISION`, so that both change at once.
  */
 export class RouteMap<Outcome> {
-  readonly #sharesOf: (outcome: Outcome) => Shares;
+  readonly #sharesOf: (outcome: Outcome) => BackendShares;
   readonly #rows = new Map<string, MapRow<Outcome>>();
   /** The decisions that `commit` has to write, by key. */
   readonly #pending = new Map<string, Required<Pick<MapRow<Outcome>, 'location' | 'decision'>>>();
@@ -103,27 +103,27 @@ export class RouteMap<Outcome> {
   #conditionLists: readonly ConditionList[] = [];
 
   /** @param sharesOf need not know the numbers of backends before `commit` */
-  constructor(sharesOf: (outcome: Outcome) => Shares) {
+  constructor(sharesOf: (outcome: Outcome) => BackendShares) {
     this.#sharesOf = sharesOf;
   }
 
   /** @param listenerHostname the hostname of the Gateway listener that the host belongs to, if the port has several */
   addHost(location: MapLocation, listenerHostname: string | undefined): void {
     const hostKey = hostKeyOf(location);
-    const entries: Entries = [[`h/${hostKey}`, location.host]];
+    const entries: MapEntries = [[`h/${hostKey}`, location.host]];
     this.#rows.set(`h/${hostKey}`, {
       location,
       entries: listenerHostname === undefined ? entries : [...entries, [`l/${hostKey}`, listenerHostname]],
     });
   }
 
-  setDecision(location: MapLocation, decision: Decision<Outcome>): void {
+  setDecision(location: MapLocation, decision: RoutingDecision<Outcome>): void {
     this.#pending.set(keyOf(location), { location, decision });
   }
 
   remove(location: MapLocation): void {
     const key = keyOf(location);
-    this.#countList(this.#rows.get(key), -1);
+    this.#countConditionListUse(this.#rows.get(key), -1);
     this.#countWeightSplits(this.#rows.get(key), -1);
     this.#rows.delete(key);
   }
@@ -132,8 +132,8 @@ export class RouteMap<Outcome> {
   commit(): { readonly rows: readonly MapRow<Outcome>[]; readonly conditionLists: readonly ConditionList[] } {
     const pending = this.#pending;
     for (const [key, row] of pending) {
-      this.#countList(this.#rows.get(key), -1);
-      this.#countList(row, 1);
+      this.#countConditionListUse(this.#rows.get(key), -1);
+      this.#countConditionListUse(row, 1);
     }
     if (this.#listUses.commit().haveKeysChanged) {
       this.#numberLists();
@@ -162,18 +162,18 @@ export class RouteMap<Outcome> {
   }
 
   /** Adds (`step` 1) or removes (-1) one use of the condition list of a decision. */
-  #countList(
+  #countConditionListUse(
     { location, decision }: Omit<MapRow<Outcome>, 'entries'> = {},
     step: UseDelta,
     isByLength = false,
   ): void {
     if (location === undefined || decision === undefined) return;
-    if (decision.byLength) this.#countList({ location, decision: decision.byLength }, step, true);
+    if (decision.byLength) this.#countConditionListUse({ location, decision: decision.byLength }, step, true);
     if (decision.conditional.length === 0) return;
     const hasProtectedRule =
       decision.conditional.some(({ condition }) => condition.path !== undefined) &&
       listOutcomes(decision).some((outcome) =>
-        this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(protectedMark)),
+        this.#sharesOf(outcome).some(({ tag }) => tag?.startsWith(protectedTagPrefix)),
       );
     const use = {
       listener: location.listener,
@@ -206,7 +206,7 @@ export class RouteMap<Outcome> {
 
   #formatDecision(
     key: string,
-    decision: Decision<Outcome>,
+    decision: RoutingDecision<Outcome>,
   ): Pick<MapRow<Outcome>, 'entries' | 'weightSplits'> {
     const weightSplits: (readonly number[])[] = [];
     const formatShares = (outcome: Outcome | undefined): string => {
@@ -219,7 +219,10 @@ export class RouteMap<Outcome> {
       weightSplits.push(parts);
       return [`s${parts.join('-')}`, ...names].join(':');
     };
-    const format = (name: string, part: Decision<Outcome>): readonly [value: string, rest: Entries] => {
+    const format = (
+      name: string,
+      part: RoutingDecision<Outcome>,
+    ): readonly [value: string, rest: MapEntries] => {
       const casePrefix = part.ignoresCase ? 'i' : '';
       const otherwise = formatShares(part.otherwise);
       if (part.conditional.length === 0) return [casePrefix + otherwise, []];
@@ -236,21 +239,21 @@ export class RouteMap<Outcome> {
 
 type Conditions = ConditionList['conditions'];
 
-export function listEntries(rows: readonly Pick<MapRow<unknown>, 'entries'>[]): Entries {
+export function listEntries(rows: readonly Pick<MapRow<unknown>, 'entries'>[]): MapEntries {
   return rows.flatMap(({ entries }) => entries);
 }
 
 /**
  * Returns the table of each host of a listener, which has the decision for each path. The tables are ordered by host.
  */
-export function listTables<Outcome>(
+export function listHostTables<Outcome>(
   rows: readonly MapRow<Outcome>[],
   listener: number,
 ): readonly HostTable<Outcome>[] {
-  const hosts = new Map<string, Map<string, Decision<Outcome>>>();
+  const hosts = new Map<string, Map<string, RoutingDecision<Outcome>>>();
   for (const { location, decision } of rows) {
     if (location?.listener !== listener) continue;
-    const paths = hosts.get(location.host) ?? new Map<string, Decision<Outcome>>();
+    const paths = hosts.get(location.host) ?? new Map<string, RoutingDecision<Outcome>>();
     hosts.set(location.host, paths);
     if (location.path !== undefined && decision !== undefined) paths.set(location.path, decision);
   }
@@ -269,7 +272,7 @@ function keyOf(location: MapLocation): string {
     : `p/${hostKeyOf(location)}${location.path}`;
 }
 
-function formatWeightSplit(key: string, parts: readonly number[]): Entries {
+function formatWeightSplit(key: string, parts: readonly number[]): MapEntries {
   return parts
     .flatMap((part, index) => Array.from({ length: part }, () => index + 1))
     .map((backend, number) => [`${key}/${number}`, String(backend)]);
@@ -279,8 +282,10 @@ function splitDecision(
   key: string,
   head: string,
   outcomes: readonly string[],
-): readonly [value: string, rest: Entries] {
-  const [first = '', ...others] = splitIntoChunks(outcomes, outcomesInEntry).map((part) => part.join('|'));
+): readonly [value: string, rest: MapEntries] {
+  const [first = '', ...others] = splitIntoChunks(outcomes, maxOutcomesPerEntry).map((part) =>
+    part.join('|'),
+  );
   if (others.length === 0) return [`${head}|${first}`, []];
   // The name of the continuation depends only on the key, because the map may be replaced between the lookup of a
   // decision and that of its continuation.
@@ -291,6 +296,6 @@ function splitDecision(
   ];
 }
 
-function conditionsOf({ conditional }: Decision<unknown>): Conditions {
+function conditionsOf({ conditional }: RoutingDecision<unknown>): Conditions {
   return conditional.map(({ condition }) => formatCondition(condition));
 }

@@ -2,8 +2,8 @@ import { splitIntoChunks } from '#base';
 import { exactKeySuffix } from '../routes/route-table.ts';
 import { partsPerSplit } from '../routes/share.ts';
 import { withPathVariable } from './conditions.ts';
-import { hadDotSegments, hasLaxPath, hasMergedPath, restoreTarget } from './request-target.ts';
-import { protectedMark, outcomesInEntry, type ConditionList } from './route-map.ts';
+import { hadDotSegments, hasLaxPath, hasMergedPath, restoreRequestTarget } from './request-target.ts';
+import { protectedTagPrefix, maxOutcomesPerEntry, type ConditionList } from './route-map.ts';
 import { grpcNamespaceAcl, liftClientTimeouts } from './timeouts.ts';
 
 /**
@@ -34,16 +34,16 @@ interface RoutingInput {
   readonly wildcardLabels: readonly number[];
   readonly conditionLists: readonly ConditionList[];
   /** Whether the hosts of a port with TLS are divided among several listeners. */
-  readonly isShared: boolean;
+  readonly hasSeveralListeners: boolean;
   /**
    * Whether the port has a GRPCRoute. Requests that match `grpcNamespaceAcl` must then pass all rules, because the last
    * ones set their timeout.
    */
-  readonly hasStreams: boolean;
+  readonly hasGrpcRoute: boolean;
   /** Whether the listener has trusted proxies. No request may then skip the checks of `request-rules.ts`. */
   readonly trustsProxies: boolean;
   /** How many requests without client timeouts a namespace may have open. */
-  readonly maxUntimed: number;
+  readonly maxUntimedRequests: number;
 }
 
 type NumberedList = ConditionList & { readonly number: number };
@@ -62,8 +62,8 @@ const hasBackend = '{ var(txn.to) -m beg b }';
 const lookUp = (key: string, converter = 'map_str') => `${key},${converter}(${mapFile})`;
 
 /**
- * The normalized path, the path with its `.` segments, the path as lenient servers read it, and the path as nginx reads
- * it.
+ * The interpretations of a request's path. `path` is the normalised one, `dotted` still has its `.` segments, `lax` is
+ * as lenient servers read it, and `merged` is as nginx reads it, with only its slashes merged.
  */
 type PathVariant = 'path' | 'dotted' | 'lax' | 'merged';
 
@@ -82,14 +82,14 @@ export const setRequestedHost = 'http-request set-var(txn.asked) req.fhdr(host),
  * anything. A host that a route names literally takes only one lookup: the map has paths only for hosts that `findHost`
  * would find, so that step can be skipped.
  */
-export function earlyRules(input: RoutingInput): readonly string[] {
-  const { listener, isShared, hasStreams, trustsProxies } = input;
+export function fastPathRules(input: RoutingInput): readonly string[] {
+  const { listener, hasSeveralListeners, hasGrpcRoute, trustsProxies } = input;
   if (trustsProxies) return findHost(input, 'http-request', 'txn');
-  const hasUsualTimeout = hasStreams ? [`!${grpcNamespaceAcl}`] : [];
+  const hasUsualTimeout = hasGrpcRoute ? [`!${grpcNamespaceAcl}`] : [];
   const allowSingle = (host: 'asked' | 'host') =>
     [
       'http-request allow if ordinary',
-      ...(isShared
+      ...(hasSeveralListeners
         ? [`{ ${lookUp(`str(l/${listener}/),concat(,txn.${host})`)},strcmp(sess.listener) 0 }`]
         : []),
       `{ ${findDecision(listener, host)},set-var(txn.to) -m beg b }`,
@@ -97,7 +97,7 @@ export function earlyRules(input: RoutingInput): readonly string[] {
     ].join(' ');
   const isPair = [`{ var(txn.to) -m reg '^s[0-9]+-[0-9]+:b[^:]+:b' }`, ...hasUsualTimeout].join(' ');
   const selectBackend = (nth: number) => `{ var(txn.to),field(${nth + 1},:),set-var(txn.to) -m found }`;
-  // `txn.first` is the percentage of the first of the two backends.
+  // `txn.first` is the percentage of requests that the first of the two backends gets.
   const allowPair = [
     `http-request set-var(txn.first) var(txn.to),field(1,-),bytes(1) if { var(txn.to) -m beg s } ${isPair}`,
     `http-request allow if { var(txn.first) -m found } { rand(${partsPerSplit}),sub(txn.first) lt 0 } ${selectBackend(1)}`,
@@ -122,22 +122,22 @@ export function earlyRules(input: RoutingInput): readonly string[] {
 
 /** Finds the backend of a request in the map that `RouteMap` describes. */
 export function routingRules(input: RoutingInput): readonly string[] {
-  const { listener, conditionLists, isShared, hasStreams } = input;
-  const hasFinalBackend = hasStreams ? `${hasBackend} !${grpcNamespaceAcl}` : hasBackend;
+  const { listener, conditionLists, hasSeveralListeners, hasGrpcRoute } = input;
+  const hasFinalBackend = hasGrpcRoute ? `${hasBackend} !${grpcNamespaceAcl}` : hasBackend;
   const isFullyRouted = `${hasFinalBackend} !${hasLaxPath} !${hadDotSegments} !{ var(txn.${lengthVariables.to}) -m found }`;
   const isUnprotected = `!${isProtectedIn('to')}`;
   const allowFullyRouted = [
     // A request whose rule is already protected needs no decision by length.
     `http-request unset-var(txn.${lengthVariables.to}) if ${isProtectedIn('to')} ${hasBackend}`,
-    `${restoreTarget} ${isFullyRouted}`,
+    `${restoreRequestTarget} ${isFullyRouted}`,
     `http-request allow if ${isFullyRouted}`,
   ];
   const lists = conditionLists
     .map((list, index) => ({ ...list, number: index + 1 }))
     .filter(({ listeners }) => listeners.has(listener));
   return [
-    ...(isShared ? rejectMisdirected(input) : []),
-    ...(isShared
+    ...(hasSeveralListeners ? rejectMisdirected(input) : []),
+    ...(hasSeveralListeners
       ? [
           `http-request set-var(txn.listener) ${lookUp(`str(l/${listener}/),concat(,txn.host)`)}`,
           `http-request deny status 421 content-type text/plain string "This host needs a connection of its own.\\n" if { var(txn.listener) -m found } !{ var(txn.listener),strcmp(sess.listener) 0 }`,
@@ -160,7 +160,7 @@ export function routingRules(input: RoutingInput): readonly string[] {
     `http-request deny deny_status 400 if ${isUnprotected} ${laxPathBypassesProtection(lengthVariables)} || ${isUnprotected} { var(txn.misread) -m found }`,
     `http-request set-var(txn.to) var(txn.${lengthVariables.to}) if ${isUnprotected} ${isProtectedIn(lengthVariables.to)}`,
     ...chooseShare('http-request'),
-    restoreTarget,
+    restoreRequestTarget,
     ...liftClientTimeouts(input),
     `use_backend %[var(txn.to),field(1,@)] if ${hasBackend}`,
   ];
@@ -182,7 +182,7 @@ function setDecisionVariable(listener: number, path: PathVariant, variable: stri
   ];
 }
 
-const isProtectedIn = (variable: string) => `{ var(txn.${variable}) -m sub @${protectedMark} }`;
+const isProtectedIn = (variable: string) => `{ var(txn.${variable}) -m sub @${protectedTagPrefix} }`;
 /** The test that a variable has a protected rule, and differs from the decision that the request gets. */
 const bypassesProtection = (variable: string, to = 'to') =>
   `${isProtectedIn(variable)} !{ var(txn.${variable}),strcmp(txn.${to}) 0 }`;
@@ -258,8 +258,8 @@ function conditionRules(
 }
 
 /**
- * Returns one rule, or a chain of rules if there are many tests. Each records in `txn.held` for the next that its tests
- * have matched.
+ * Returns one rule, or a chain of rules if there are many tests. A rule of a chain records in `txn.held` that its tests
+ * have matched, and the next rule requires that.
  * @param firstTest a test that only the first rule has
  * @param chain a name that is unique to this chain
  * @param finalAction the action if all tests match
@@ -281,9 +281,9 @@ function chainTests(
 
 /** Returns the expression that reads the outcome of the nth condition from a decision. */
 function outcomeOf(variable: string, nth: number): string {
-  if (nth < outcomesInEntry) return `var(txn.${variable}),field(${nth + 3},|)`;
-  const continuationKey = `var(txn.${variable}),field(-1,|),concat(/${Math.floor(nth / outcomesInEntry)})`;
-  return `${lookUp(continuationKey)},field(${(nth % outcomesInEntry) + 1},|)`;
+  if (nth < maxOutcomesPerEntry) return `var(txn.${variable}),field(${nth + 3},|)`;
+  const continuationKey = `var(txn.${variable}),field(-1,|),concat(/${Math.floor(nth / maxOutcomesPerEntry)})`;
+  return `${lookUp(continuationKey)},field(${(nth % maxOutcomesPerEntry) + 1},|)`;
 }
 
 interface ConnectionInput extends Pick<RoutingInput, 'listener' | 'wildcardLabels'> {

@@ -1,8 +1,12 @@
-/** The directives that decide which requests may share a connection to a server, and when a request may be repeated. */
+/**
+ * The HAProxy directives that decide which requests may share a connection to a server, and when a request may be
+ * repeated. The variable `txn.alone` names a request's pool of server connections. A random name gives the request a
+ * connection of its own, and requests without the variable share theirs.
+ */
 import { streamTimeoutLine } from './timeouts.ts';
 
 /** The headers of a request or response must fit into one buffer. Some applications keep 20 kB in cookies. */
-export const headerBytes = 30_720;
+export const maxHeaderBytes = 30_720;
 
 /** The directive of a backend with HTTP/2 servers. */
 export const http2Line = 'default-server proto h2';
@@ -41,7 +45,7 @@ const isFromHttp1 = '{ fc_http_major eq 1 }';
 const hasConnectionAuth = '{ req.fhdr(authorization) -i -m beg NTLM Negotiate Nego2 }';
 /** The signature `NTLMSSP`, which Negotiate may wrap in SPNEGO. */
 const hasNtlmToken = '{ \'req.fhdr(authorization),word(2," "),b64dec,hex\' -m sub 4E544C4D53535000 }';
-/** `txn.alone` names a pool of server connections. A random name gives the request a connection of its own. */
+/** Whether the request must stay out of the shared pool of server connections. */
 const needsOwnConnection = '{ var(txn.alone) -m found }';
 const closeOwnConnection = `http-request add-header connection close if ${needsOwnConnection}`;
 /** `sess.login` is a random id for a client connection that has sent an NTLM or Negotiate login. */
@@ -51,7 +55,8 @@ const usePoolOfLogin = 'http-request set-var(txn.alone,ifnotset) var(sess.login)
 /** Adds the directives that every backend for requests needs to those of its route. */
 export function withConnectionRules(lines: readonly string[], hasServers: boolean): readonly string[] {
   const noRetry = `http-request disable-l7-retry if !${isIdempotent}`;
-  // gRPC streams are slow by nature, and all calls are POSTs that must share connections.
+  // Only a gRPC backend has `streamTimeoutLine`. Its streams are slow by nature, so their bodies are not buffered, and
+  // all its calls are POSTs that must share connections.
   if (lines.includes(streamTimeoutLine))
     return [noRetry, ...lines, '.if version_atleast(3.0)', recordLogin, usePoolOfLogin, '.endif'];
   // The connection is chosen after the filters, so that none can remove "Connection: close".
@@ -70,7 +75,7 @@ const bufferBody = [
   `http-request wait-for-body time 10s if !${needsOwnConnection}`,
   // In a condition, `req.len` causes a warning for each backend.
   'http-request set-var(req.size) req.len',
-  `http-request set-var(txn.alone) uuid if { var(req.size) -m int gt ${headerBytes * 0.75} } || ${isChunked}`,
+  `http-request set-var(txn.alone) uuid if { var(req.size) -m int gt ${maxHeaderBytes * 0.75} } || ${isChunked}`,
 ];
 
 /**
@@ -84,9 +89,10 @@ const bufferBody = [
  *   3.4 changes this (`abort_keep_alive` in its http_ana.c), so a BalancingPolicy can only accept it
  *   (`reuseConnections: Always`).
  *
- * An NTLM or Negotiate login belongs to the server connection, so that connection must stay open and with its client.
- * HAProxy sees to this only after a 401, which a Kerberos client need not wait for. From 3.0, a client with a login
- * gets a pool of its own. Earlier versions close the connection instead, except for NTLM, which always includes a 401.
+ * An NTLM or Negotiate login belongs to the server connection, so that connection must stay open and serve only its
+ * client. HAProxy ensures this only after a 401, but a Kerberos client may log in without one. From 3.0, a client with
+ * a login therefore gets a pool of its own. With earlier versions, we close the connection instead, except for NTLM,
+ * which always includes a 401.
  */
 function chooseConnection(lines: readonly string[]): readonly string[] {
   return [

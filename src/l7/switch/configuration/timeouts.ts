@@ -33,8 +33,8 @@ export function declareGrpcNamespaces(tenants: readonly string[]): readonly stri
 }
 
 /**
- * The stick table that counts the open requests without client timeouts, by namespace. It is declared in the backend
- * `none`.
+ * The stick table that counts, by namespace, the open requests that are untimed: they have no client timeout. It is
+ * declared in the backend `none`.
  */
 export const untimedTable = 'stick-table type string len 16 size 100k expire 1m store conn_cur';
 
@@ -49,29 +49,29 @@ export function untimedQuota(maxConnections = 8000): number {
 /**
  * Returns the frontend's rules that remove the client timeout for route rules without timeouts, and lengthen it for
  * gRPC streams. Only a frontend can set that timeout, so these rules follow the choice of the backend. A request beyond
- * its namespace's quota (`maxUntimed`) is served with the usual timeouts.
+ * its namespace's quota (`maxUntimedRequests`) is served with the usual timeouts.
  */
 export function liftClientTimeouts({
-  hasStreams,
-  maxUntimed,
+  hasGrpcRoute,
+  maxUntimedRequests,
 }: {
-  readonly hasStreams: boolean;
-  readonly maxUntimed: number;
+  readonly hasGrpcRoute: boolean;
+  readonly maxUntimedRequests: number;
 }): readonly string[] {
   // The route map puts a `u` before the backend of a rule without timeouts.
   const wantsNoTimeout = '{ var(txn.to) -m beg u }';
   const isGranted = '{ var(txn.untimed) -m found }';
   return [
     `http-request track-sc1 ${tenantOfRequest} table none if ${wantsNoTimeout}`,
-    `http-request set-var(txn.untimed) bool(true) if ${wantsNoTimeout} { sc1_conn_cur le ${maxUntimed} }`,
+    `http-request set-var(txn.untimed) bool(true) if ${wantsNoTimeout} { sc1_conn_cur le ${maxUntimedRequests} }`,
     `http-request set-var(txn.to) var(txn.to),bytes(1) if ${wantsNoTimeout}`,
     '.if version_atleast(3.0)',
-    ...(hasStreams ? [`http-request set-timeout client ${streamTimeout} if ${grpcNamespaceAcl}`] : []),
+    ...(hasGrpcRoute ? [`http-request set-timeout client ${streamTimeout} if ${grpcNamespaceAcl}`] : []),
     `http-request set-timeout client ${foreverMs}ms if ${isGranted}`,
     '.endif',
-    // A request that may still be sending its body gets `txn.alone`: a server connection of its own, for which the
-    // backend does not wait for the body. HTTP/2 does not tell whether a body without a length follows, so the method
-    // decides.
+    // A request that may still be sending its body gets the variable `txn.alone`. The request then has a server
+    // connection of its own, and the backend does not wait for its body. HTTP/2 does not tell whether a body without a
+    // length follows, so the method decides.
     `http-request set-var(txn.length) req.fhdr(content-length) if ${isGranted}`,
     `http-request set-var(txn.alone) uuid if ${isGranted} !{ method GET HEAD OPTIONS DELETE } !{ req.body_len,sub(txn.length) ge 0 }`,
   ];
@@ -87,7 +87,10 @@ const unitMs = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const;
 const foreverMs = 24 * 86_400_000;
 const connectMs = 5000;
 
-/** Limits each pause of a server. Before its headers the client then gets a 504, and after them a broken body. */
+/**
+ * Returns a backend's timeout directives. They limit each pause of a server. If the server pauses too long before its
+ * headers, the client gets a 504, and after them a broken body.
+ */
 export function formatTimeouts(timeouts: HttpRouteRule['timeouts']): readonly string[] {
   const timeoutsMs = [timeouts?.request, timeouts?.backendRequest].flatMap((text) =>
     text === undefined ? [] : [parseDuration(text) || foreverMs],
@@ -110,8 +113,9 @@ const maxRetries = 10;
 const defaultRetries = 3;
 
 /**
- * Repeats a request after a failed connection, one of the listed statuses, or `backendRequest`. HAProxy has no limit for
- * all attempts together, so there are only as many as fit into `request`.
+ * Returns the directives that repeat a request after a failed connection, one of the listed statuses, or the timeout
+ * `backendRequest`. HAProxy has no time limit for all attempts together, so there are only as many as fit into the
+ * timeout `request`.
  */
 export function formatRetries({
   retry,

@@ -33,18 +33,18 @@ const maxSurplusSections = 256;
 /**
  * Assigns each backend a section. A new backend takes a free section that has the same directives and enough slots, and
  * HAProxy then needs no reload.
- * @param changing the numbers of the used sections that may change. `backends` need not contain the backends of the
+ * @param changingSections the numbers of the used sections that may change. `backends` need not contain the backends of the
  * other sections.
  */
 export function allocateBackends(
-  last: readonly BackendAllocation[],
+  previousAllocations: readonly BackendAllocation[],
   backends: readonly Backend[],
-  changing: readonly number[] = last.map((_, index) => index + 1),
+  changingSections: readonly number[] = previousAllocations.map((_, index) => index + 1),
 ): readonly BackendAllocation[] {
   const unassigned = new Map(backends.map((backend) => [backend.key, backend]));
-  const updated = [...last];
-  for (const number of changing) {
-    const allocation = last[number - 1];
+  const updated = [...previousAllocations];
+  for (const number of changingSections) {
+    const allocation = previousAllocations[number - 1];
     if (allocation?.key === undefined) continue;
     const backend = unassigned.get(allocation.key);
     unassigned.delete(allocation.key);
@@ -53,9 +53,11 @@ export function allocateBackends(
         ? { ...allocation, ...noBackend, slots: allocation.slots.map(() => undefined) }
         : { ...allocation, ...backendFieldsOf(backend), slots: slotsOf(backend, allocation.slots) };
   }
-  if (unassigned.size === 0 && last.length > 0) return updated;
+  if (unassigned.size === 0 && previousAllocations.length > 0) return updated;
   // A section that has only just become free may still have in-flight requests, so it is not reused yet.
-  const free = [...last.keys()].filter((index) => last[index]?.key === undefined);
+  const free = [...previousAllocations.keys()].filter(
+    (index) => previousAllocations[index]?.key === undefined,
+  );
   const unplaced = [...unassigned.values()].filter((backend) => {
     const freePosition = free.findIndex((index) => fits(updated[index], backend));
     const [index] = freePosition < 0 ? [] : free.splice(freePosition, 1);
@@ -68,13 +70,13 @@ export function allocateBackends(
     };
     return false;
   });
-  if (unplaced.length === 0 && last.length > 0) return updated;
+  if (unplaced.length === 0 && previousAllocations.length > 0) return updated;
   // A reload is needed anyway, so free sections can be redefined.
   const unused = new Set(free);
   const allocations: BackendAllocation[] = updated.map((allocation, index) =>
     unused.has(index)
       ? (newSectionFor(unplaced.shift()) ??
-        (isLeftOut(allocation) || ingressHeaderLines.some((lines) => isSameList(lines, allocation.lines))
+        (isOmitted(allocation) || ingressHeaderLines.some((lines) => isSameList(lines, allocation.lines))
           ? allocation
           : reserveSection))
       : allocation,
@@ -85,7 +87,7 @@ export function allocateBackends(
 
 /** Removes the free sections from HAProxy after many backends have gone. That takes a reload. */
 export function releaseSections(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
-  const free = allocations.filter((section) => section.key === undefined && !isLeftOut(section));
+  const free = allocations.filter((section) => section.key === undefined && !isOmitted(section));
   if (free.length <= reserveSizeFor(allocations) + maxSurplusSections) return allocations;
   // In-flight requests stay in the old worker, so even a section that has only just become free can go.
   return withReserveSections(
@@ -115,7 +117,7 @@ function withReserveSections(allocations: readonly BackendAllocation[]): readonl
     }));
   });
   return [
-    ...allocations.map((section) => (isLeftOut(section) ? (missing.shift() ?? section) : section)),
+    ...allocations.map((section) => (isOmitted(section) ? (missing.shift() ?? section) : section)),
     ...missing,
   ];
 }
@@ -132,7 +134,7 @@ function reserveSizeFor(allocations: readonly BackendAllocation[]): number {
  * Whether the section is only a placeholder, which is left out of the configuration file so that later sections keep
  * their numbers.
  */
-function isLeftOut({ lines }: BackendAllocation): boolean {
+function isOmitted({ lines }: BackendAllocation): boolean {
   return lines[0] === omittedSectionLine;
 }
 
@@ -160,7 +162,7 @@ export function withServersOf(
 
 /**
  * Shrinks mostly empty sections to free memory after many servers have gone. The section of a backend that balances by
- * a hash is never that empty, because its slot count follows its servers.
+ * a hash is never that empty, because its slot count is always computed from its current number of servers.
  */
 export function shrinkSections(allocations: readonly BackendAllocation[]): readonly BackendAllocation[] {
   const serversOf = ({ slots }: BackendAllocation) => slots.filter((server) => server !== undefined);
@@ -196,7 +198,8 @@ function backendFieldsOf({
 
 function newSectionFor(backend: Backend | undefined): BackendAllocation | undefined {
   if (backend === undefined) return undefined;
-  // The first servers of an empty backend need no reload either.
+  // A backend that can have servers (it has a `pool`) gets slots even while it is empty, so that its first servers need
+  // no reload.
   const slots = slotsOf(backend, backend.pool === undefined ? [] : reserveSection.slots);
   return { ...backendFieldsOf(backend), lines: backend.lines, slots };
 }

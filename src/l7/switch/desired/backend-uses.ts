@@ -5,17 +5,17 @@ import {
   shrinkSections,
   type BackendAllocation,
 } from './backend-allocations.ts';
-import type { Backend, RuleName, WeightedBackend } from './backends.ts';
+import type { Backend, RuleIdentity, WeightedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { ServerQuota } from './server-quota.ts';
 import type { SwitchObjects } from './switch-objects.ts';
 
 type UsedResources = Pick<
   DesiredSwitchState,
-  'allocations' | 'rules' | 'serving' | 'leaving' | 'limitedNamespaces'
+  'allocations' | 'rules' | 'servingDrainTimeouts' | 'leavingDrainTimeouts' | 'limitedNamespaces'
 >;
 /** Counts the uses of each pair of a server and its drain timeout. */
-type Drains = Tally<readonly [server: string, drainMs: number]>;
+type DrainTimeoutTally = Tally<readonly [server: string, drainMs: number]>;
 
 /**
  * Tracks which backends, rules and servers the matches of routes use, and gives each backend a section. A *section* is
@@ -25,12 +25,13 @@ type Drains = Tally<readonly [server: string, drainMs: number]>;
  */
 export class BackendUses {
   readonly #backends = new Tally<Backend>();
-  readonly #rules = new Tally<RuleName>();
-  readonly #serving: Drains = new Tally();
-  readonly #leaving: Drains = new Tally();
+  readonly #rules = new Tally<RuleIdentity>();
+  readonly #serving: DrainTimeoutTally = new Tally();
+  /** The servers that only clients with a session cookie still reach, until their drain is over. */
+  readonly #leaving: DrainTimeoutTally = new Tally();
   /** The servers in the slots of the last allocations. */
   readonly #serversInSlots = new Tally<true>();
-  readonly #numbers = new Map<string, number>();
+  readonly #sectionNumbers = new Map<string, number>();
   readonly #quota: ServerQuota | undefined;
   #last: UsedResources;
   #isFirstCommit = true;
@@ -44,8 +45,8 @@ export class BackendUses {
     this.#last = {
       allocations,
       rules: new Map(),
-      serving: new Map(),
-      leaving: new Map(),
+      servingDrainTimeouts: new Map(),
+      leavingDrainTimeouts: new Map(),
       limitedNamespaces: new Map(),
     };
     this.#updateIndexes([], allocations);
@@ -64,13 +65,13 @@ export class BackendUses {
   }
 
   /** Whether the server is in a slot of any section. */
-  isServed(server: string): boolean {
+  isInSlot(server: string): boolean {
     return this.#serversInSlots.values.has(server);
   }
 
   /** Returns the number of the backend's section, counted from 1, or 0 if it has none. */
   numberOf({ key }: Backend): number {
-    return this.#numbers.get(key) ?? 0;
+    return this.#sectionNumbers.get(key) ?? 0;
   }
 
   /**
@@ -78,8 +79,8 @@ export class BackendUses {
    * @param drainMs the drain timeout at the listener of the match
    * @param step 1 to add, -1 to remove
    */
-  count(outcome: readonly WeightedBackend[], drainMs: number, step: UseDelta): void {
-    for (const { backend, rule } of outcome) {
+  count(matchBackends: readonly WeightedBackend[], drainMs: number, step: UseDelta): void {
+    for (const { backend, rule } of matchBackends) {
       const { key, servers, leaving = [] } = backend;
       this.#backends.count(key, backend, step);
       this.#quota?.count(backend, rule, step);
@@ -101,20 +102,24 @@ export class BackendUses {
     const backends = touched
       .flatMap((key) => this.#backends.values.get(key) ?? [])
       .map((backend) => quota?.apply(backend) ?? backend);
-    const numbers = touched.flatMap((key) => this.#numbers.get(key) ?? []);
+    const touchedSections = touched.flatMap((key) => this.#sectionNumbers.get(key) ?? []);
     // Surplus free sections are removed. Under a quota, mostly empty sections also lose slots, which frees memory.
     const allocated = releaseSections(
-      allocateBackends(before, backends, this.#isFirstCommit ? undefined : numbers),
+      allocateBackends(before, backends, this.#isFirstCommit ? undefined : touchedSections),
     );
     const allocations = quota === undefined ? allocated : shrinkSections(allocated);
     this.#updateIndexes(before, allocations);
     this.#isFirstCommit = false;
     this.#last = {
       allocations,
-      limitedNamespaces: quota?.limited ?? last.limitedNamespaces,
+      limitedNamespaces: quota?.capsByNamespace ?? last.limitedNamespaces,
       rules: this.#rules.commit().haveKeysChanged ? new Map(this.#rules.values) : last.rules,
-      serving: this.#serving.commit().haveKeysChanged ? findLongestTimeouts(this.#serving) : last.serving,
-      leaving: this.#leaving.commit().haveKeysChanged ? findLongestTimeouts(this.#leaving) : last.leaving,
+      servingDrainTimeouts: this.#serving.commit().haveKeysChanged
+        ? findLongestTimeouts(this.#serving)
+        : last.servingDrainTimeouts,
+      leavingDrainTimeouts: this.#leaving.commit().haveKeysChanged
+        ? findLongestTimeouts(this.#leaving)
+        : last.leavingDrainTimeouts,
     };
     return this.#last;
   }
@@ -129,15 +134,15 @@ export class BackendUses {
       if (old === allocation) return;
       count(old, -1);
       count(allocation, 1);
-      if (old?.key !== undefined) this.#numbers.delete(old.key);
-      if (allocation.key !== undefined) this.#numbers.set(allocation.key, index + 1);
+      if (old?.key !== undefined) this.#sectionNumbers.delete(old.key);
+      if (allocation.key !== undefined) this.#sectionNumbers.set(allocation.key, index + 1);
     });
     this.#serversInSlots.commit();
   }
 }
 
 /** A server that several Gateways use gets the longest drain timeout. */
-function findLongestTimeouts(drains: Drains): ReadonlyMap<string, number> {
+function findLongestTimeouts(drains: DrainTimeoutTally): ReadonlyMap<string, number> {
   const longest = new Map<string, number>();
   for (const [server, drainMs] of drains.values.values())
     longest.set(server, Math.max(drainMs, longest.get(server) ?? 0));

@@ -9,7 +9,7 @@ import {
   type Passwords,
 } from '#api';
 import type { Cidr } from '#base';
-import { drainedTag } from '../configuration/log-format.ts';
+import { drainedBackendMarker } from '../configuration/log-format.ts';
 import {
   formatAllowedConnections,
   formatAllowedRequests,
@@ -24,11 +24,11 @@ import {
 } from '../configuration/balancing.ts';
 import { formatBasicAuth } from '../configuration/basic-auth.ts';
 import { tcpModeLine, type BackendSection } from '../configuration/configuration.ts';
-import { formatAuthorizer } from '../configuration/external-auth.ts';
+import { formatAuthorizerBackend } from '../configuration/external-auth.ts';
 import { formatFilters, type FilterContext } from '../configuration/filters.ts';
 import { formatActions, formatIngressHeaders } from '../configuration/ingress-actions.ts';
 import { formatLimits } from '../configuration/request-limits.ts';
-import { protectedMark } from '../configuration/route-map.ts';
+import { protectedTagPrefix } from '../configuration/route-map.ts';
 import { http1WebSocketsLine, http2Line } from '../configuration/server-connections.ts';
 import { streamTimeoutLine, formatRetries, formatTimeouts } from '../configuration/timeouts.ts';
 import { findTargetChanges, type TargetChanges } from './explain-filters.ts';
@@ -73,7 +73,7 @@ export interface WeightedBackend {
   /** With 0, the backend gets only clients that have its cookie. */
   readonly weight: number;
   /** Undefined for a handover to another listener. */
-  readonly rule?: RuleName | undefined;
+  readonly rule?: RuleIdentity | undefined;
   /** Whether the rule lifts the timeouts of its clients. */
   readonly isUntimed?: boolean;
   /** Whether even the clients with its cookie go to the other backends. */
@@ -88,11 +88,11 @@ export interface WeightedBackend {
  * A backend of a rule with its weight. It has only the names of the backend and not its servers, whose weights change
  * between translations.
  */
-export type NamedShare = Omit<WeightedBackend, 'backend'> & {
+export type NamedWeightedBackend = Omit<WeightedBackend, 'backend'> & {
   readonly backend: Pick<Backend, 'name' | 'object' | 'changes'>;
 };
 
-export interface RuleName {
+export interface RuleIdentity {
   readonly object: ObjectRef;
   /** Such as `HTTPRoute shop/web`. */
   readonly route: string;
@@ -102,14 +102,14 @@ export interface RuleName {
   readonly tag: string;
   readonly namespace: string;
   /** The short name of the namespace in the route map. */
-  readonly tenant: string;
+  readonly namespaceTag: string;
 }
 
 /**
  * Marks the backends of a rule as belonging to it.
  * @param isProtected whether the rule turns some clients away, for example by a login
  */
-export function withRule(
+export function assignToRule(
   backends: readonly WeightedBackend[],
   object: ObjectRef & { readonly namespace: string },
   index: number,
@@ -118,9 +118,9 @@ export function withRule(
   const { namespace } = object;
   const route = formatObjectRef(object);
   const tag =
-    (isProtected ? protectedMark : '') + hash('sha256', `${route} ${index}`, 'base64url').slice(0, 8);
-  const tenant = hash('sha256', namespace, 'base64url').slice(0, 11);
-  const rule = { object, route, index, tag, namespace, tenant };
+    (isProtected ? protectedTagPrefix : '') + hash('sha256', `${route} ${index}`, 'base64url').slice(0, 8);
+  const namespaceTag = hash('sha256', namespace, 'base64url').slice(0, 11);
+  const rule = { object, route, index, tag, namespace, namespaceTag };
   return backends.map(({ backend, weight }) => ({ backend, weight, rule }));
 }
 
@@ -168,7 +168,7 @@ export type UnusableBackend =
  * Returns the weighted backends of a rule, or a response from the L7 switch itself.
  * @param serversOf returns the servers of the backend at an index of the rule, or the reason why it has none
  */
-export function weighBackends(
+export function listWeightedBackends(
   rule: HttpRouteRule,
   context: RuleContext,
   serversOf: (index: number) => FoundServers | UnusableBackend,
@@ -176,7 +176,7 @@ export function weighBackends(
   if (rule.actions?.basicAuth && context.passwords === undefined)
     return [{ backend: fixedResponse(500, 'The passwords of this route cannot be used.', []), weight: 1 }];
   const filters = listExternalAuth(rule);
-  if (filters.length === 0) return shareRequests(rule, context, serversOf);
+  if (filters.length === 0) return listRequestBackends(rule, context, serversOf);
   const authBackends = filters.flatMap((filter, index) => {
     const servers = context.authServers?.[index];
     return typeof servers === 'object' ? [{ filter, backend: authBackendOf(servers) }] : [];
@@ -190,14 +190,14 @@ export function weighBackends(
     ];
   const authorizers = new Map(authBackends.map(({ filter, backend }) => [filter, backend.authorizer]));
   return [
-    ...shareRequests(rule, { ...context, authorizers }, serversOf),
+    ...listRequestBackends(rule, { ...context, authorizers }, serversOf),
     ...authBackends.map(({ backend }) => ({ backend, weight: 0 })),
   ];
 }
 
 function authBackendOf(foundServers: FoundServers): Backend & { readonly authorizer: string } {
   const protocol = formatProtocol(foundServers, foundServers.isHttp2 === true);
-  const { id, lines: authLines } = formatAuthorizer([foundServers.key, ...protocol].join('\n'));
+  const { id, lines: authLines } = formatAuthorizerBackend([foundServers.key, ...protocol].join('\n'));
   const lines = [...authLines, ...protocol];
   const servers = foundServers.isDrained ? [] : foundServers.servers;
   return {
@@ -238,7 +238,7 @@ function formatRule(rule: HttpRouteRule, context: RuleContext): readonly string[
   ];
 }
 
-function shareRequests(
+function listRequestBackends(
   rule: HttpRouteRule,
   context: RuleContext,
   serversOf: (index: number) => FoundServers | UnusableBackend,
@@ -265,7 +265,7 @@ function shareRequests(
       context,
     );
   const corsLines = corsLinesOf(filters);
-  const foundServers = backendRefs.map((ref, index) => {
+  const shares = backendRefs.map((ref, index) => {
     const { weight } = ref;
     const servers = serversOf(index);
     if (typeof servers === 'string')
@@ -304,17 +304,20 @@ function shareRequests(
       isKept,
     };
   });
-  const withWeight = foundServers.filter(({ weight }) => weight > 0);
+  const withWeight = shares.filter(({ weight }) => weight > 0);
   // Servers that a user has drained give their share to the others, and keep the clients that have their cookie.
   const serving = withWeight.filter(({ isDrained }) => !isDrained);
-  const kept = foundServers
+  const kept = shares
     .filter((share) => !serving.includes(share) && share.isKept)
     .map(({ backend }) => ({ backend, weight: 0 }));
   if (serving.length > 0) return [...serving, ...kept];
   return withWeight.length > 0
     ? [
         {
-          backend: fixedResponse(503, 'All servers of this route are drained.', [drainedTag, ...corsLines]),
+          backend: fixedResponse(503, 'All servers of this route are drained.', [
+            drainedBackendMarker,
+            ...corsLines,
+          ]),
           weight: 1,
         },
         ...kept,
@@ -329,12 +332,12 @@ function shareRequests(
  * Returns the weighted backends of a TLSRoute. The share of connections for a missing backend is rejected.
  * @param serversOf returns the servers of the backend at an index of the rule, or the reason why it has none
  */
-export function weighConnections(
+export function listTlsRouteBackends(
   backendRefs: readonly { readonly weight: number }[],
   { policy, allowList, denyList }: Pick<RuleContext, 'policy' | 'allowList' | 'denyList'>,
   serversOf: (index: number) => FoundServers | UnusableBackend,
 ): readonly WeightedBackend[] {
-  const foundServers = backendRefs.flatMap((ref, index) => {
+  const weightedBackends = backendRefs.flatMap((ref, index) => {
     const { weight } = ref;
     const servers = serversOf(index);
     if (typeof servers === 'string') return [{ backend: rejectingBackend, weight }];
@@ -349,9 +352,9 @@ export function weighConnections(
     if (servers.isDrained && servers.leaving.length > 0) return [];
     return [{ backend: { ...serverFieldsOf(servers), key, lines }, weight: servers.isDrained ? 0 : weight }];
   });
-  return foundServers.some(({ weight }) => weight > 0)
-    ? foundServers
-    : [{ backend: rejectingBackend, weight: 1 }, ...foundServers];
+  return weightedBackends.some(({ weight }) => weight > 0)
+    ? weightedBackends
+    : [{ backend: rejectingBackend, weight: 1 }, ...weightedBackends];
 }
 
 function serverFieldsOf(foundServers: FoundServers): Omit<Backend, 'key' | 'lines'> {

@@ -9,10 +9,9 @@ type Outcome = readonly WeightedBackend[];
 export type Variant = Pick<RouteMatch<Outcome>, 'variant' | 'outcome'>;
 
 /**
- * Divides the requests of a rule between its main backend and its canary. The conditions are the same whatever the
- * weights and pods are, and only their outcomes change, because a change of conditions needs a reload. The canary's
- * `tests` are header matches that send a request to one of the two, and it gets `weight` out of `total` of the other
- * requests.
+ * Divides the requests of a rule between its main backend and its canary. The canary's `tests` are header matches that
+ * send a request to one of the two. Of the other requests, the canary gets `weight` out of `total`. A change of weights
+ * or pods changes only the outcomes and never the conditions, because new conditions need a reload.
  * @param servers those of the canary
  * @param weigh returns the outcome of the rule with other weights
  * @returns the variants in their order. The last has no condition.
@@ -43,7 +42,7 @@ export function splitForCanary(
   const { drawn, usual } = divideFinely(weight / total);
   return [
     ...testVariants,
-    { variant: { headers: [], isDrawn: true }, outcome: giveCanary(drawn) },
+    { variant: { headers: [], isRandomShare: true }, outcome: giveCanary(drawn) },
     { outcome: giveCanary(usual) },
   ];
 }

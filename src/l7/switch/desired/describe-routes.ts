@@ -1,8 +1,8 @@
-import { protectedMark, listTables } from '../configuration/route-map.ts';
+import { protectedTagPrefix, listHostTables } from '../configuration/route-map.ts';
 import { toPercentages, partsPerSplit } from '../routes/share.ts';
 import type { Condition } from '../routes/route-match.ts';
-import { describePathKey, type Decision, type HostTable } from '../routes/route-table.ts';
-import type { NamedShare } from './backends.ts';
+import { describePathKey, type RoutingDecision, type HostTable } from '../routes/route-table.ts';
+import type { NamedWeightedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 
 /**
@@ -15,18 +15,22 @@ export function describeRoutes({
   rows,
 }: Pick<DesiredSwitchState, 'configuration' | 'rows'>): readonly string[] {
   return configuration.listeners.flatMap(({ port }, index) =>
-    describePort(port, listTables(rows, index + 1)),
+    describePort(port, listHostTables(rows, index + 1)),
   );
 }
 
-function describePort(port: number, tables: readonly HostTable<readonly NamedShare[]>[]): readonly string[] {
+function describePort(
+  port: number,
+  tables: readonly HostTable<readonly NamedWeightedBackend[]>[],
+): readonly string[] {
   return tables.flatMap(({ host, paths }) =>
     Array.from(paths, ([key, decision]) => ({ path: describePathKey(key), decision }))
       .toSorted((a, b) => (a.path < b.path ? -1 : 1))
       .flatMap(({ path, decision }) => {
         const prefix = `port ${port} ${host}${path}`;
         const lines = describeDecision(prefix, decision, (shares) => !isHandOver(shares));
-        // The second decision of an Ingress's path, by the longest match, applies only if its rule is protected.
+        // A path of an Ingress may have two decisions: one by nginx's ranking of the paths, and one by the longest
+        // match (`byLength`). The second applies only if its rule is protected.
         const protectedLines = decision.byLength
           ? describeDecision(prefix, decision.byLength, isProtectedOutcome)
           : [];
@@ -37,8 +41,8 @@ function describePort(port: number, tables: readonly HostTable<readonly NamedSha
 
 function describeDecision(
   prefix: string,
-  { conditional, otherwise }: Decision<readonly NamedShare[]>,
-  isShown: (shares: readonly NamedShare[]) => boolean,
+  { conditional, otherwise }: RoutingDecision<readonly NamedWeightedBackend[]>,
+  isShown: (shares: readonly NamedWeightedBackend[]) => boolean,
 ): readonly string[] {
   return [
     ...conditional
@@ -52,17 +56,18 @@ function describeDecision(
 }
 
 /** Whether the backends belong to a protected rule, which turns some clients away, for example by a login. */
-export function isProtectedOutcome(shares: readonly NamedShare[]): boolean {
-  return shares.some(({ rule }) => rule?.tag.startsWith(protectedMark));
+export function isProtectedOutcome(shares: readonly NamedWeightedBackend[]): boolean {
+  return shares.some(({ rule }) => rule?.tag.startsWith(protectedTagPrefix));
 }
 
 /** Whether the backends only hand over to another listener, which describes its own routes. */
-function isHandOver(shares: readonly NamedShare[]): boolean {
+function isHandOver(shares: readonly NamedWeightedBackend[]): boolean {
   return shares.every(({ backend }) => backend.name === '');
 }
 
 export function describeCondition(condition: Condition): string {
-  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie, isDrawn } = condition;
+  const { isGrpc, path, grpcService, grpcMethod, method, headers, queryParams, cookie, isRandomShare } =
+    condition;
   const patterns = Object.entries({ path, service: grpcService, method: grpcMethod });
   return [
     ...(isGrpc === true ? ['gRPC'] : []),
@@ -73,11 +78,11 @@ export function describeCondition(condition: Condition): string {
     ),
     ...queryParams.map(({ type, name, value }) => `?${name}${type === 'Exact' ? '=' : ' ~ '}${value}`),
     ...(cookie === undefined ? [] : [`cookie ${cookie}`]),
-    ...(isDrawn ? [`a chance of 1 in ${partsPerSplit}`] : []),
+    ...(isRandomShare ? [`a chance of 1 in ${partsPerSplit}`] : []),
   ].join(', ');
 }
 
-export function describeShares(allShares: readonly NamedShare[]): string {
+export function describeShares(allShares: readonly NamedWeightedBackend[]): string {
   const shares = allShares.filter(({ weight }) => weight > 0);
   const [only, ...others] = shares;
   if (only === undefined || others.length === 0) return only?.backend.name ?? 'nothing';

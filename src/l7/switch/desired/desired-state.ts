@@ -5,7 +5,7 @@ import type { Configuration } from '../configuration/configuration.ts';
 import type { Listener, ListenerTls } from '../configuration/listener.ts';
 import type { MapRow } from '../configuration/route-map.ts';
 import { findListenerHostname } from '../routes/listener-hosts.ts';
-import type { FoundServers, NamedShare, RuleName } from './backends.ts';
+import type { FoundServers, NamedWeightedBackend, RuleIdentity } from './backends.ts';
 import type { BackendAllocation } from './backend-allocations.ts';
 import type { DnsNameUse } from './named-servers.ts';
 import type { RoutedPort } from './port-layers.ts';
@@ -16,9 +16,9 @@ import type { WeightedPool } from './weighted-pools.ts';
 export interface DesiredSwitchState {
   readonly configuration: Configuration;
   /** The map of all routes, in no particular order. */
-  readonly rows: readonly MapRow<readonly NamedShare[]>[];
+  readonly rows: readonly MapRow<readonly NamedWeightedBackend[]>[];
   /** The rules by their tags, the short names that the entries of the map use. */
-  readonly rules: ReadonlyMap<string, RuleName>;
+  readonly rules: ReadonlyMap<string, RuleIdentity>;
   /** The backend sections of HAProxy's configuration, and the backend that occupies each. */
   readonly allocations: readonly BackendAllocation[];
   /** The certificates and their keys in PEM, by `NAMESPACE/SECRET`. */
@@ -32,15 +32,15 @@ export interface DesiredSwitchState {
   /** The checks of all real servers that get requests. */
   readonly checks: readonly BackendCheck[];
   /** The DNS names of backends. */
-  readonly names: readonly DnsNameUse[];
+  readonly dnsNames: readonly DnsNameUse[];
   /** The backends of HTTP routes whose servers use HTTP/2. */
   readonly http2Backends: readonly Pick<FoundServers, 'name' | 'servers' | 'tls'>[];
   /** The groups of servers that have load-based weights. */
-  readonly pools: readonly WeightedPool[];
+  readonly weightedPools: readonly WeightedPool[];
   /** The drain timeout of each serving server, in milliseconds, by `198.51.100.11:8080`. */
-  readonly serving: ReadonlyMap<string, number>;
+  readonly servingDrainTimeouts: ReadonlyMap<string, number>;
   /** The drain timeout of each server that is leaving and still serves clients with a cookie. */
-  readonly leaving: ReadonlyMap<string, number>;
+  readonly leavingDrainTimeouts: ReadonlyMap<string, number>;
   /**
    * The namespaces that exceed their quota of servers, each with the number of servers to which its backends are
    * limited.
@@ -94,8 +94,9 @@ export function describeListener(
 
 /**
  * Lists the certificates that a port presents. `certificates` is keyed by the hostname of each listener of the port. A
- * certificate serves one of its host names only for the most specific listener that matches that name. A wildcard
- * certificate leaves out (`except`) the exact hosts whose listeners have certificates of their own.
+ * certificate is presented for one of its host names only if its listener is the most specific one that matches that
+ * name. A wildcard certificate leaves out (`excludedNames`) the exact hosts whose listeners have certificates of their
+ * own.
  */
 function describeTls(certificates: NonNullable<RoutedPort['certificates']>): ListenerTls {
   const names = new Set(certificates.keys());
@@ -111,7 +112,7 @@ function describeTls(certificates: NonNullable<RoutedPort['certificates']>): Lis
       served.map(({ file, hostNames }) => ({
         file,
         hostNames: hostNames.filter((name) => findListenerHostname(name, names) === listener),
-        except: exactHostsWithCertificates.filter(
+        excludedNames: exactHostsWithCertificates.filter(
           (name) => name !== listener && hostNames.includes(name.replace(/^[^.]+/, '*')),
         ),
       })),

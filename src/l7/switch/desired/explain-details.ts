@@ -1,7 +1,7 @@
 /** Describes the limits and the canary of a rule. */
 import type { Canary, RateLimit } from '#api';
 import { formatCidr } from '#base';
-import type { NamedShare } from './backends.ts';
+import type { NamedWeightedBackend } from './backends.ts';
 import { describeCondition } from './describe-routes.ts';
 
 export interface ExplainedDetails {
@@ -13,7 +13,7 @@ export interface ExplainedDetails {
 }
 
 /** Reads the details from the first backend of the rule, because all of them carry the same. */
-export function explainDetails([first]: readonly NamedShare[]): ExplainedDetails {
+export function explainDetails([first]: readonly NamedWeightedBackend[]): ExplainedDetails {
   const { rateLimit, maxBodyBytes, canary } = first?.details ?? {};
   return {
     ...(rateLimit && { rateLimit: describeRateLimit(rateLimit) }),

@@ -12,7 +12,7 @@ import { countSegments, normalizePath } from '#gateway/pure';
 export interface TargetChanges {
   readonly filters: readonly HttpRouteFilter[];
   /** How many segments of the path a `ReplacePrefixMatch` replaces. */
-  readonly segments: number;
+  readonly prefixSegmentCount: number;
   readonly actions?: IngressActions;
 }
 
@@ -44,14 +44,16 @@ export function findTargetChanges(
   const replacesPrefix = filters.some(
     ({ urlRewrite, requestRedirect }) => (urlRewrite ?? requestRedirect)?.path?.type === 'ReplacePrefixMatch',
   );
-  if (actions.rewrite ?? actions.redirect) return { filters, segments: 0, actions };
-  return filters.length === 0 ? undefined : { filters, segments: replacesPrefix ? countSegments(prefix) : 0 };
+  if (actions.rewrite ?? actions.redirect) return { filters, prefixSegmentCount: 0, actions };
+  return filters.length === 0
+    ? undefined
+    : { filters, prefixSegmentCount: replacesPrefix ? countSegments(prefix) : 0 };
 }
 
 const standardPort = { http: 80, https: 443 } as const;
 
 export function explainTarget(
-  { filters, segments, actions = {} }: TargetChanges,
+  { filters, prefixSegmentCount, actions = {} }: TargetChanges,
   target: Target,
 ): ExplainedTarget {
   let { host, path } = target;
@@ -59,7 +61,7 @@ export function explainTarget(
   for (const { urlRewrite, requestRedirect } of filters) {
     const change = urlRewrite ?? requestRedirect;
     host = change?.hostname ?? host;
-    if (change?.path !== undefined) path = changePath(path, change.path, segments);
+    if (change?.path !== undefined) path = changePath(path, change.path, prefixSegmentCount);
     if (requestRedirect === undefined) continue;
     const { statusCode, scheme: requestedScheme } = requestRedirect;
     const scheme = requestedScheme ?? target.scheme;
@@ -71,6 +73,7 @@ export function explainTarget(
   const { pattern = '', rewrite, redirect } = actions;
   if (redirect) return { redirect: `${redirect.status} ${expand({ ...redirect, pattern }, target)}` };
   if (rewrite === undefined) return { rewrite: `${host}${path}${query}` };
+  // As in nginx, a rewrite that ends with `?` drops the query of the request.
   const template = { location: rewrite.replace(/\?$/, ''), keepsQuery: !rewrite.endsWith('?'), pattern };
   return { rewrite: host + expand(template, target).replace(/^\/?/, '/') };
 }

@@ -6,7 +6,7 @@ import {
   findPathProblem,
   resolveDotSegments,
 } from '../configuration/request-target.ts';
-import { listTables } from '../configuration/route-map.ts';
+import { listHostTables } from '../configuration/route-map.ts';
 import {
   findDecision,
   findTable,
@@ -16,7 +16,7 @@ import {
 } from '../routes/find-rule.ts';
 import { isAlwaysTrue, type Condition } from '../routes/route-match.ts';
 import { listOutcomes, type HostTable } from '../routes/route-table.ts';
-import type { NamedShare } from './backends.ts';
+import type { NamedWeightedBackend } from './backends.ts';
 import { describeCondition, describeShares, isProtectedOutcome } from './describe-routes.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { explainDetails, type ExplainedDetails } from './explain-details.ts';
@@ -62,7 +62,7 @@ export function explainRequest(
     ({ name: listener, port, tls, routesBy, trustedProxies }, index) => {
       const scheme = tls === undefined && routesBy === 'Request' ? 'http' : 'https';
       if (port !== query.port || scheme !== query.scheme) return [];
-      const table = findTable(listTables(rows, index + 1), query.host);
+      const table = findTable(listHostTables(rows, index + 1), query.host);
       const trustsProxies = trustedProxies.length > 0;
       const headers = headersForRoutes(query.headers, { port, scheme, trustsProxies });
       const found =
@@ -80,16 +80,16 @@ export function explainRequest(
 }
 
 /**
- * The paths of one host. The outcome of a rule is a list of `NamedShare`: its backends by name, each with its weight.
+ * The paths of one host. The outcome of a rule is a list of `NamedWeightedBackend`: its backends by name, each with its weight.
  */
-type Table = HostTable<readonly NamedShare[]>;
-type PathDecision = FoundDecision<readonly NamedShare[]>;
+type Table = HostTable<readonly NamedWeightedBackend[]>;
+type PathDecision = FoundDecision<readonly NamedWeightedBackend[]>;
 type RuleExplanation = Omit<RouteExplanation, 'listener' | 'hostname'>;
 
 /**
  * Mirrors `configuration/routing-rules.ts`. A protected rule turns some clients away, for example by a login. A path of
- * an Ingress may have a second decision, by the longest match instead of nginx's rank, which wins if only it is
- * protected.
+ * an Ingress may have two decisions: by nginx's rank, and by the longest match (`byLength`). The second wins if it is
+ * protected and the first is not.
  */
 function explainPath(table: Table | undefined, sentRequest: RouteQuery): RuleExplanation {
   const problem = findPathProblem(sentRequest.path);
@@ -146,9 +146,9 @@ function explainDecision(
       };
     if (request.path !== sentRequest.path && isAlwaysTrue(findUnmetTests(condition, sentRequest)))
       return { path, skipped, refusal: '400: a rule matches this path only with its "." segments' };
-    // A canary's weight may need a second, random test (`isDrawn`) to be exact. That test is not listed as a skipped
+    // A canary's weight may need a second, random test (`isRandomShare`) to be exact. That test is not listed as a skipped
     // rule, because the description of the canary already has its weight.
-    if (!unmetCondition.isDrawn) skipped.push(describeRule(outcome, unmetCondition));
+    if (!unmetCondition.isRandomShare) skipped.push(describeRule(outcome, unmetCondition));
   }
   return decision.otherwise === undefined
     ? { path, skipped, refusal: '404: the request fails the conditions of every rule' }
@@ -188,7 +188,7 @@ function findProtectedVariant(
 function chooseOutcome(
   { conditional, otherwise = [] }: PathDecision['decision'],
   request: RouteQuery,
-): readonly NamedShare[] {
+): readonly NamedWeightedBackend[] {
   return (
     conditional.find(({ condition }) => isAlwaysTrue(findUnmetTests(condition, request)))?.outcome ??
     otherwise
@@ -204,7 +204,7 @@ function explainConnection(table: Table | undefined): RuleExplanation | undefine
 }
 
 function describeMatch(
-  outcome: readonly NamedShare[],
+  outcome: readonly NamedWeightedBackend[],
   condition?: Condition,
 ): NonNullable<RuleExplanation['match']> {
   return {
@@ -215,7 +215,7 @@ function describeMatch(
 }
 
 /** If the backends of a rule have filters of their own, each result is named with its backend. */
-function describeTarget(outcome: readonly NamedShare[], request: RouteQuery): ExplainedTarget {
+function describeTarget(outcome: readonly NamedWeightedBackend[], request: RouteQuery): ExplainedTarget {
   const targets = outcome
     .filter(({ weight }) => weight > 0)
     .map(({ backend: { name, changes } }) => ({ name, ...(changes && explainTarget(changes, request)) }));
@@ -231,7 +231,10 @@ function describeTarget(outcome: readonly NamedShare[], request: RouteQuery): Ex
   return { ...join('rewrite'), ...join('redirect') };
 }
 
-function describeRule([first]: readonly NamedShare[], condition: Condition | undefined): ExplainedRule {
+function describeRule(
+  [first]: readonly NamedWeightedBackend[],
+  condition: Condition | undefined,
+): ExplainedRule {
   const { route = '', index = 0 } = first?.rule ?? {};
   return { route, rule: index, conditions: condition === undefined ? '' : describeCondition(condition) };
 }

@@ -17,13 +17,13 @@ type Outcome = readonly WeightedBackend[];
  */
 export class FrontendRoutes {
   readonly port: RoutedPort;
-  readonly #number: number;
+  readonly #frontendNumber: number;
   readonly #map: RouteMap<Outcome>;
-  readonly #uses: BackendUses;
+  readonly #backendUses: BackendUses;
   /** The hostnames of its listeners, or undefined if it has only one. */
   readonly #listenerHostnames: ReadonlySet<string> | undefined;
   /** The depths of the frontend's wildcard hosts, such as 2 for `*.example.org`. */
-  readonly #wildcardLabels = new Tally<number>();
+  readonly #wildcardDepths = new Tally<number>();
   /** The namespaces that have gRPC backends here. Each is a tenant, which has a short identifier in the route map. */
   readonly #grpcTenants = new Tally<string>();
   #listener: Listener | undefined;
@@ -34,9 +34,9 @@ export class FrontendRoutes {
     { map, uses }: { readonly map: RouteMap<Outcome>; readonly uses: BackendUses },
   ) {
     this.port = port;
-    this.#number = number;
+    this.#frontendNumber = number;
     this.#map = map;
-    this.#uses = uses;
+    this.#backendUses = uses;
     // `handOvers` has a key for the hostname of each listener of the port.
     this.#listenerHostnames = port.handOvers.size < 2 ? undefined : new Set(port.handOvers.keys());
     // A listener without routes still gets an entry for its hostname, so that no less specific listener responds for
@@ -45,10 +45,10 @@ export class FrontendRoutes {
   }
 
   /** Adds (`step` 1) or removes (-1) what these matches use: their backends, and the long timeouts of gRPC. */
-  count(matches: Matches, step: UseDelta): void {
+  countUses(matches: Matches, step: UseDelta): void {
     for (const { outcome } of matches) {
-      this.#uses.count(outcome, this.port.drainMs, step);
-      const tenant = outcome.find(({ backend }) => backend.hasStreams === true)?.rule?.tenant;
+      this.#backendUses.count(outcome, this.port.drainMs, step);
+      const tenant = outcome.find(({ backend }) => backend.hasStreams === true)?.rule?.namespaceTag;
       if (tenant !== undefined) this.#grpcTenants.count(tenant, tenant, step);
     }
   }
@@ -61,7 +61,7 @@ export class FrontendRoutes {
     const names = this.#listenerHostnames;
     for (const { host, path, matches } of edits) {
       if (names !== undefined && findListenerHostname(host, names) !== hostname) continue;
-      const location = { listener: this.#number, host, path };
+      const location = { listener: this.#frontendNumber, host, path };
       if (path === undefined) {
         if (names?.has(host) !== true) this.#countHost(host, hostname, matches === undefined ? -1 : 1);
       } else if (matches === undefined) this.#map.remove(location);
@@ -71,23 +71,23 @@ export class FrontendRoutes {
 
   /** Returns the settings of the frontend. The result is the same object as before unless they have changed. */
   commit(): Listener {
-    const isChanged = [this.#wildcardLabels.commit(), this.#grpcTenants.commit()].some(
+    const isChanged = [this.#wildcardDepths.commit(), this.#grpcTenants.commit()].some(
       (result) => result.haveKeysChanged,
     );
     if (this.#listener === undefined || isChanged)
       this.#listener = describeListener(this.port, {
-        wildcardLabels: [...this.#wildcardLabels.values.values()].toSorted((a, b) => a - b),
+        wildcardLabels: [...this.#wildcardDepths.values.values()].toSorted((a, b) => a - b),
         grpcTenants: [...this.#grpcTenants.values.keys()].toSorted(),
       });
     return this.#listener;
   }
 
   #countHost(host: string, hostname: string, step: UseDelta): void {
-    const location = { listener: this.#number, host };
+    const location = { listener: this.#frontendNumber, host };
     if (step > 0) this.#map.addHost(location, this.#listenerHostnames && hostname);
     else this.#map.remove(location);
     if (!host.startsWith('*.')) return;
     const labels = host.split('.').length - 1;
-    this.#wildcardLabels.count(String(labels), labels, step);
+    this.#wildcardDepths.count(String(labels), labels, step);
   }
 }

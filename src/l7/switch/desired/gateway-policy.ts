@@ -11,9 +11,9 @@ import type { RequestPolicy } from '../configuration/balancing.ts';
 export function requestPolicyOf(
   gateway: GatewayRecord,
   gatewayClass: GatewayClassRecord | undefined,
-  policyBy: (key: string) => BalancingPolicyResource | undefined,
+  getPolicy: (key: string) => BalancingPolicyResource | undefined,
 ): RequestPolicy | undefined {
-  const policies = findPolicies([gateway, gatewayClass], policyBy);
+  const policies = findPolicies([gateway, gatewayClass], getPolicy);
   const [primary] = policies;
   if (primary === undefined) return undefined;
   const requestsPolicy = policies.find(({ spec }) => spec.requests !== undefined) ?? primary;
@@ -64,11 +64,11 @@ export function withSessionCookie(
 /** Returns the existing BalancingPolicies that these Gateways or GatewayClasses reference. */
 export function findPolicies(
   owners: readonly (GatewayRecord | GatewayClassRecord | undefined)[],
-  policyBy: (key: string) => BalancingPolicyResource | undefined,
+  getPolicy: (key: string) => BalancingPolicyResource | undefined,
 ): readonly BalancingPolicyResource[] {
   return owners.flatMap((owner) => {
     const ref = owner?.parametersRef;
     if (ref?.group !== apiGroup || ref.kind !== 'BalancingPolicy') return [];
-    return policyBy(objectKey({ namespace: ref.namespace ?? owner?.namespace, name: ref.name })) ?? [];
+    return getPolicy(objectKey({ namespace: ref.namespace ?? owner?.namespace, name: ref.name })) ?? [];
   });
 }

@@ -16,16 +16,16 @@ export interface DnsNameUse {
 
 /**
  * Turns the addresses of a DNS name into servers. Whoever controls a name chooses its addresses, so each must pass the
- * same check (`mayServe`) as an address that a user writes.
+ * same check (`mayUseAsServer`) as an address that a user writes.
  */
 export function findDnsServers(
   { ref, port: { port } }: FoundBackend,
   { name, addresses }: Pick<DnsNameUse, 'name' | 'addresses'>,
-  objects: Pick<SwitchObjects, 'mayServe'>,
+  objects: Pick<SwitchObjects, 'mayUseAsServer'>,
 ): { readonly endpoints: Endpoints; readonly use: DnsNameUse } {
   const { namespace } = ref;
   const object = { kind: ref.isDnsName === true ? 'Host' : 'Service', namespace, name: ref.name };
-  const allowed = addresses?.filter((ip) => objects.mayServe(namespace, { ip, port })) ?? [];
+  const allowed = addresses?.filter((ip) => objects.mayUseAsServer(namespace, { ip, port })) ?? [];
   const rejectedAddresses = addresses?.filter((ip) => !allowed.includes(ip)) ?? [];
   // A server with an address of each family must not count twice.
   const [family] = allowed.map(ipFamily).toSorted();

@@ -15,7 +15,7 @@ import {
   clientValidationOf,
   isIngressRoute,
   type AttachedListener,
-  type CertificateRights,
+  type SecretAccessLookups,
   type IngressRoute,
 } from '#gateway';
 import { caCertificatesFile } from '../configuration/backend-tls.ts';
@@ -61,16 +61,19 @@ export interface OpenPorts {
 }
 
 /** @param rejectedCertificates by `NAMESPACE/SECRET` */
-export function openPorts(
+export function computeOpenPorts(
   objects: SwitchObjects,
   rejectedCertificates: ReadonlyMap<string, RejectedCertificate>,
 ): OpenPorts {
   const secrets = new Map<string, UsedCertificate>();
-  const useCertificate = (file: string, hostnames: UsedCertificate['usedFor']): Certificate | undefined => {
-    const rejected = rejectedCertificates.get(file);
-    const certificate = rejected === undefined ? objects.certificate(file) : rejected.lastGood;
+  const useCertificate = (secret: string, hostnames: UsedCertificate['usedFor']): Certificate | undefined => {
+    const rejected = rejectedCertificates.get(secret);
+    const certificate = rejected === undefined ? objects.certificate(secret) : rejected.lastGood;
     if (certificate !== undefined)
-      secrets.set(file, { ...certificate, usedFor: [...(secrets.get(file)?.usedFor ?? []), ...hostnames] });
+      secrets.set(secret, {
+        ...certificate,
+        usedFor: [...(secrets.get(secret)?.usedFor ?? []), ...hostnames],
+      });
     return certificate;
   };
   const caCertificates = new Map<string, string>();
@@ -85,7 +88,7 @@ export function openPorts(
     return file;
   };
   const openListener = (gateway: GatewayRecord, listener: GatewayListener): OpenListener => {
-    const usable = secretsOf(gateway, listener, objects).flatMap((file) => {
+    const usable = listenerSecretsOf(gateway, listener, objects).flatMap((file) => {
       const certificate = useCertificate(file, [listener.hostname]);
       return certificate === undefined ? [] : [{ file, hostNames: certificate.hostNames }];
     });
@@ -126,8 +129,9 @@ export function openPorts(
       return isClosed === true ? [{ ...opened, isClosed }] : withPassthroughHosts(opened, objects);
     });
     const policies = listeners.map(({ policy }) => policy);
-    // Whether SNAT has ended for all Gateways of the port. A change of this flag reloads HAProxy, so connections that
-    // still have SNAT stay with the old worker, and are never tested against a denylist.
+    // Whether SNAT has ended for all Gateways of the port, so that HAProxy sees the addresses of clients. A change of
+    // this flag reloads HAProxy. Connections that still have SNAT then stay with the old worker, so a denylist never
+    // tests a director's address.
     const keepsClientAddress = listeners.every(({ gateway }) => objects.hasEndedSnat?.(gateway));
     // Gateways can share a port only if they accept the PROXY protocol from the same senders, so those of the first one
     // apply to all.
@@ -152,16 +156,16 @@ export function clientCasOf(
   gateway: GatewayRecord,
   listener: GatewayListener,
   // `rights` has the ReferenceGrants and the quota of certificates, which decide what a listener may use.
-  rights: CertificateRights,
+  rights: SecretAccessLookups,
 ): readonly string[] {
   return findClientCaRefs(gateway, listener, rights).filter((ref) => typeof ref === 'string');
 }
 
 /** The Secrets that a listener may present, as `namespace/name`. */
-export function secretsOf(
+export function listenerSecretsOf(
   gateway: GatewayRecord,
   listener: GatewayListener,
-  rights: CertificateRights,
+  rights: SecretAccessLookups,
 ): readonly string[] {
   if (!terminatesTls(listener)) return [];
   return findCertificateRefs(gateway, listener, rights).flatMap((ref) =>

@@ -14,8 +14,8 @@ export type ListenerMode = 'HTTP' | 'HTTPS' | 'Terminate' | 'Passthrough';
 /**
  * An HAProxy frontend for the requests or connections of a port. `routesBy` says whether it routes each HTTP `Request`,
  * or each TLS connection by its SNI (`Name`). `socket` is where another frontend hands connections over to it.
- * `formerSocket` is the one that it would have beside listeners of another mode, and that workers from before a reload
- * may still use.
+ * `formerSocket` is the socket that it would have if the port also had listeners of another mode. HAProxy workers from
+ * before a reload may still use that socket.
  */
 export interface RoutedPort extends Pick<
   Listener,

@@ -2,7 +2,7 @@ import { defaultQuotas, type Quotas } from '#cluster';
 import {
   addSizes,
   measureRoutes,
-  usageOf,
+  gatewayUsageOf,
   type AttachedListener,
   type GatewayRoutes,
   type GatewayUsage,
@@ -22,7 +22,7 @@ export class RouteBudget implements GatewayUsage {
   #isKnown = true;
 
   constructor(routes: GatewayRoutes, quotas: Quotas = defaultQuotas) {
-    const { size, namespaces } = usageOf(routes, quotas);
+    const { size, namespaces } = gatewayUsageOf(routes, quotas);
     this.#namespaceQuota = quotas.namespace;
     this.#used = size;
     this.namespaces = new Set(namespaces);
@@ -48,7 +48,7 @@ export class RouteBudget implements GatewayUsage {
    * @param change.hasHttp whether the listener has an HTTPRoute
    * @param change.entries how many paths of all hosts have changed
    */
-  charge(change: {
+  addChange(change: {
     readonly listener: AttachedListener['listener'];
     readonly routes: readonly ServedRoute[];
     readonly hasHttp: boolean;

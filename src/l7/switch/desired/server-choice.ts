@@ -11,7 +11,7 @@ export interface ServerGroup {
   readonly backend?: string;
   readonly namespace: string;
   readonly servers: readonly ServerAddress[];
-  readonly check: WrittenCheck | undefined;
+  readonly check: CheckWithOrigin | undefined;
 }
 
 export type BackendCheck = Check & { readonly backend: string | undefined; readonly server: string };
@@ -22,35 +22,35 @@ export interface ServerAddress {
 }
 
 /** A health check, with the object and field that define it. */
-export interface WrittenCheck {
+export interface CheckWithOrigin {
   readonly spec: HealthCheckSpec;
   readonly object: ObjectRef;
   readonly path: readonly string[];
 }
 
-export interface ServerChoiceOptions {
+export interface ServerSelectorOptions {
   /** Whether a server passes its check, by the id of the check. */
   readonly isUp: (check: string) => boolean;
   /** Whether a server gets requests now, by `198.51.100.11:8080`. */
   readonly isServed: (server: string) => boolean;
   /**
-   * Whether a server counts as up when its check starts. It has the value of `isServed`, but matters only while the
-   * check is new, so reading it does not make the choice depend on it.
+   * Whether a server counts as up when its check starts. It returns the same as `isServed`. It is a separate function
+   * because it matters only while the check is new, so a call does not make the choice of servers depend on the result.
    */
   readonly beginsUp: (server: string) => boolean;
   readonly reject: (rejection: Rejection) => void;
 }
 
 /** Selects the servers that get requests by their health, and collects the health checks that this needs. */
-export class ServerChoice {
-  readonly #options: ServerChoiceOptions;
+export class ServerSelector {
+  readonly #options: ServerSelectorOptions;
   readonly #caches = new Caches();
   readonly #checks = new Map<string, BackendCheck>();
 
   /** The real servers that passed their check in the last `choose`. */
   healthy: readonly string[] = [];
 
-  constructor(options: ServerChoiceOptions) {
+  constructor(options: ServerSelectorOptions) {
     this.#options = options;
   }
 
@@ -92,7 +92,7 @@ export class ServerChoice {
    * Whether the L7 switch can run a check. If not, this reports the problem, and the caller counts all servers as
    * healthy.
    */
-  #canRun({ spec, object, path }: WrittenCheck): boolean {
+  #canRun({ spec, object, path }: CheckWithOrigin): boolean {
     const problem =
       spec.script === undefined
         ? findCheckProblem(spec)

@@ -11,7 +11,7 @@ import {
 import type { RequestPolicy } from '../configuration/balancing.ts';
 import type { FoundServers, UnusableBackend } from './backends.ts';
 import { findDnsServers, type DnsNameUse } from './named-servers.ts';
-import { formatSocket, ServerChoice, type ServerGroup, type WrittenCheck } from './server-choice.ts';
+import { formatSocket, ServerSelector, type ServerGroup, type CheckWithOrigin } from './server-choice.ts';
 import type { Endpoints, FoundBackend, SwitchObjects } from './switch-objects.ts';
 import { WeightedPools, usesLoadWeights, type WeightedPool, type WeightOf } from './weighted-pools.ts';
 
@@ -40,7 +40,7 @@ export interface LookupFacts extends ServerFacts {
 /** The servers of a backend, with what the L7 switch needs for them. */
 export interface ServerLookup {
   readonly servers: FoundServers | UnusableBackend;
-  readonly checks: ServerChoice['checks'];
+  readonly checks: ServerSelector['checks'];
   /** The servers that have load-based weights. */
   readonly pools: readonly WeightedPool[];
   /** The CA certificates that verify the servers, and the client certificate for them: each as its file and its PEM. */
@@ -48,7 +48,7 @@ export interface ServerLookup {
   /** Health checks that cannot run. */
   readonly rejections: readonly Rejection[];
   /** The DNS names that the servers come from. */
-  readonly names: readonly DnsNameUse[];
+  readonly dnsNames: readonly DnsNameUse[];
   /** The facts that this lookup has read. It is outdated when one of them has another value. */
   readonly dependencies: readonly FactDependency[];
 }
@@ -60,9 +60,9 @@ interface FactDependency {
   readonly value: boolean;
 }
 
-export function isOutdated({ dependencies, names }: ServerLookup, facts: LookupFacts): boolean {
+export function isOutdated({ dependencies, dnsNames }: ServerLookup, facts: LookupFacts): boolean {
   return (
-    names.some(({ name, addresses }) => facts.addressesOf?.(name) !== addresses) ||
+    dnsNames.some(({ name, addresses }) => facts.addressesOf?.(name) !== addresses) ||
     dependencies.some(({ fact, subject, value }) => (facts[fact]?.(subject) ?? false) !== value)
   );
 }
@@ -95,8 +95,8 @@ class ServerFinder {
   readonly #hasLeft: ServerFacts['hasLeft'];
   readonly #addressesOf: ServerFacts['addressesOf'];
   readonly #hasHttp2WebSockets: (backend: string) => boolean;
-  readonly #names: DnsNameUse[] = [];
-  readonly #choice: ServerChoice;
+  readonly #dnsNames: DnsNameUse[] = [];
+  readonly #serverChoice: ServerSelector;
   readonly #pools: WeightedPools;
   readonly #caCertificates: (readonly [string, string])[] = [];
   readonly #rejections: Rejection[] = [];
@@ -112,7 +112,7 @@ class ServerFinder {
     this.#hasLeft = recordReads('hasLeft');
     this.#hasHttp2WebSockets = recordReads('hasHttp2WebSockets');
     this.#addressesOf = facts.addressesOf;
-    this.#choice = new ServerChoice({
+    this.#serverChoice = new ServerSelector({
       isUp: recordReads('isUp'),
       isServed: recordReads('isServed'),
       beginsUp: facts.isServed,
@@ -124,11 +124,11 @@ class ServerFinder {
   find(backend: FoundBackend, listener: ListenerContext): ServerLookup {
     return {
       servers: this.#serversOf(backend, listener),
-      checks: this.#choice.checks,
+      checks: this.#serverChoice.checks,
       pools: this.#pools.list,
       caCertificates: this.#caCertificates,
       rejections: this.#rejections,
-      names: this.#names,
+      dnsNames: this.#dnsNames,
       dependencies: this.#dependencies,
     };
   }
@@ -176,7 +176,7 @@ class ServerFinder {
           ? weights
           : { ...weights, ...Object.fromEntries(drainingPods.map((server) => [server, 0])) },
       isDrained: endpoints.state !== undefined,
-      isReady: this.#choice.healthy.some(
+      isReady: this.#serverChoice.healthy.some(
         (server) => chosen.includes(server) && bySocket.get(server)?.isLastResort !== true,
       ),
       leaving,
@@ -194,7 +194,7 @@ class ServerFinder {
       { name, addresses: this.#addressesOf?.(name) },
       this.#objects,
     );
-    this.#names.push(use);
+    this.#dnsNames.push(use);
     return endpoints;
   }
 
@@ -243,19 +243,19 @@ class ServerFinder {
     const key = `${endpoints.name}${policySuffix}${sorry === undefined ? '' : `, ${sorry.id}`}`;
     const servers = endpoints.servers.filter(({ isLeaving }) => isLeaving !== true);
     const group = { id: key, backend: endpoints.name, namespace, servers, check };
-    return { key, chosen: this.#choice.choose(group, sorry, policy?.spec) };
+    return { key, chosen: this.#serverChoice.choose(group, sorry, policy?.spec) };
   }
 
   /** @param inherited the health check of the real servers, which sorry servers use by default */
   #sorryGroup(
     { namespace, port: listenerPort, policy }: ListenerContext,
-    inherited: WrittenCheck | undefined,
+    inherited: CheckWithOrigin | undefined,
   ): ServerGroup | undefined {
     const { addresses = [], port = listenerPort, healthCheck } = policy?.spec.sorryServer ?? {};
     const servers = addresses
       .map((ip) => ({ ip, port }))
       // A sorry server is left out unless the namespace may use its address and port as a server.
-      .filter((server) => this.#objects.mayServe(namespace, server));
+      .filter((server) => this.#objects.mayUseAsServer(namespace, server));
     if (servers.length === 0) return undefined;
     const id = `sorry ${servers.map((server) => formatSocket(server.ip, server.port)).join()}`;
     return {
@@ -269,8 +269,8 @@ class ServerFinder {
 
 function checkOf(
   policy: RequestPolicy | undefined,
-  spec: WrittenCheck['spec'] | undefined,
+  spec: CheckWithOrigin['spec'] | undefined,
   path: readonly string[],
-): WrittenCheck | undefined {
+): CheckWithOrigin | undefined {
   return policy && spec && { spec, object: policy.object, path: ['spec', ...path] };
 }

@@ -2,7 +2,7 @@ import { defaultQuotas, type Quotas } from '#cluster';
 import { hashText } from '../configuration/balancing.ts';
 import { Tally, type UseDelta } from '../routes/tally.ts';
 import { countSlots, minSlots } from './backend-allocations.ts';
-import type { Backend, RuleName } from './backends.ts';
+import type { Backend, RuleIdentity } from './backends.ts';
 
 /**
  * Applies the quota of server slots in HAProxy. Every backend has its own copy of the servers of its Service, so a
@@ -15,19 +15,19 @@ export class ServerQuota {
   readonly #largeBackends = new Tally<{ readonly namespace: string; readonly backend: Backend }>();
   /** The maximum number of servers of each backend that cannot have all its servers, by the backend's key. */
   #caps: ReadonlyMap<string, number> = new Map();
-  #limited: ReadonlyMap<string, number> = new Map();
+  #capsByNamespace: ReadonlyMap<string, number> = new Map();
 
   constructor(quotas: Quotas = defaultQuotas) {
     this.#slots = quotas.namespace.serverSlots;
   }
 
   /** The namespaces that are over their quota, with the maximum number of servers that each of their backends gets. */
-  get limited(): ReadonlyMap<string, number> {
-    return this.#limited;
+  get capsByNamespace(): ReadonlyMap<string, number> {
+    return this.#capsByNamespace;
   }
 
   /** Adds (`step` 1) or removes (-1) a rule's use of a backend. */
-  count(backend: Backend, rule: RuleName | undefined, step: UseDelta): void {
+  count(backend: Backend, rule: RuleIdentity | undefined, step: UseDelta): void {
     if (rule === undefined || backend.servers.length <= minSlots) return;
     const { namespace } = rule;
     this.#largeBackends.count(`${namespace} ${backend.key}`, { namespace, backend }, step);
@@ -36,7 +36,11 @@ export class ServerQuota {
   /** @returns the keys of the backends that get another number of servers than before */
   commit(): readonly string[] {
     if (this.#largeBackends.commit().touched.length === 0) return [];
-    const [before, caps, limited] = [this.#caps, new Map<string, number>(), new Map<string, number>()];
+    const [before, caps, capsByNamespace] = [
+      this.#caps,
+      new Map<string, number>(),
+      new Map<string, number>(),
+    ];
     for (const [namespace, uses] of Map.groupBy(
       this.#largeBackends.values.values(),
       (use) => use.namespace,
@@ -45,13 +49,13 @@ export class ServerQuota {
         uses.map(({ backend }) => backend),
         this.#slots,
       );
-      if (cap < Infinity) limited.set(namespace, cap);
+      if (cap < Infinity) capsByNamespace.set(namespace, cap);
       // A backend that several namespaces share gets the highest of their caps, so that none takes servers from
       // another.
       for (const { backend } of uses) caps.set(backend.key, Math.max(cap, caps.get(backend.key) ?? 0));
     }
     this.#caps = new Map([...caps].filter(([, cap]) => cap < Infinity));
-    this.#limited = limited;
+    this.#capsByNamespace = capsByNamespace;
     return [...before.keys(), ...this.#caps.keys()].filter((key) => before.get(key) !== this.#caps.get(key));
   }
 

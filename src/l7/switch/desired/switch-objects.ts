@@ -1,14 +1,14 @@
 import type { BalancingPolicyResource, Certificate, ObjectRef, Passwords } from '#api';
 import type { Cidr } from '#base';
 import type { GatewayClassRecord, GatewayRecord, HttpRoute, PodResources, Quotas, TlsRoute } from '#cluster';
-import type { Backend, BackendLookups, CertificateRights, ProblemOfCaCertificates } from '#gateway';
-import type { ServerAddress, WrittenCheck } from './server-choice.ts';
+import type { Backend, BackendLookups, SecretAccessLookups, FindCaProblem } from '#gateway';
+import type { ServerAddress, CheckWithOrigin } from './server-choice.ts';
 
 /**
  * The objects that an L7 switch serves. The folder `cluster` provides them from watches, and `folder` from manifests.
  */
 export interface SwitchObjects
-  extends Pick<BackendLookups, 'backendKind' | 'service' | 'tlsPoliciesOf'>, CertificateRights {
+  extends Pick<BackendLookups, 'backendKind' | 'service' | 'tlsPoliciesOf'>, SecretAccessLookups {
   readonly ports: readonly BoundPort[];
   /** Whether directors replace client addresses, unless a Gateway asks to keep them. @default false */
   readonly hasSourceNat?: boolean;
@@ -46,7 +46,7 @@ export interface SwitchObjects
    * Secret cannot be used.
    */
   readonly passwords?: (secret: string) => Passwords | string | undefined;
-  readonly problemOfCaCertificates: ProblemOfCaCertificates;
+  readonly problemOfCaCertificates: FindCaProblem;
   /** CA certificates in PEM. @param key a ConfigMap, or `System` */
   caCertificates(key: string): string | undefined;
   /**
@@ -58,7 +58,7 @@ export interface SwitchObjects
    * Whether a namespace may use this address as a server that is not a pod: a sorry server, or an address of a DNS
    * name.
    */
-  mayServe(namespace: string, server: ServerAddress): boolean;
+  mayUseAsServer(namespace: string, server: ServerAddress): boolean;
 }
 
 export type FoundBackend = Extract<Backend, { kind: 'found' }>;
@@ -88,7 +88,7 @@ export interface Endpoints {
   readonly object: ObjectRef;
   readonly servers: readonly Endpoint[];
   /** A health check that replaces that of the policy. */
-  readonly check?: WrittenCheck | undefined;
+  readonly check?: CheckWithOrigin | undefined;
   /**
    * Set if a user has disabled the servers. With `Quiesced`, clients that have a session cookie still reach them; with
    * `Drained`, they do so only until the drain timeout.

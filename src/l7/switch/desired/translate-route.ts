@@ -16,9 +16,9 @@ import type { RequestPolicy } from '../configuration/balancing.ts';
 import { isUntimed } from '../configuration/timeouts.ts';
 import {
   isRedirect,
-  weighBackends,
-  weighConnections,
-  withRule,
+  listWeightedBackends,
+  listTlsRouteBackends,
+  assignToRule,
   type FoundServers,
   type UnusableBackend,
   type WeightedBackend,
@@ -63,19 +63,19 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
   const object = { kind: writtenKindOf(route), namespace, name };
   if (route.kind === 'TLSRoute' || context.isPassthrough) {
     const backends = findBackends(route, objects);
-    const shares = weighConnections(route.backendRefs, { policy, allowList, denyList }, (index) =>
+    const shares = listTlsRouteBackends(route.backendRefs, { policy, allowList, denyList }, (index) =>
       serversOf(backends[index]),
     );
-    const outcome = withRule(shares, object, 0);
+    const outcome = assignToRule(shares, object, 0);
     return hosts.map((host) => ({ ...anyConnection, host, route: routeIdentity, source: route, outcome }));
   }
   const scheme = terminatesTls(listener) ? 'https' : 'http';
   const routeFields = {
     route: routeIdentity,
     source: route,
-    // A route that takes all paths of its hosts hides the routes of wider hostnames (`hidesWider`). The matches of an
+    // A route that takes all paths of its hosts hides the routes of wider hostnames (`hidesWildcardHosts`). The matches of an
     // Ingress are not inherited by narrower hostnames (`isForOwnHost`).
-    hidesWider: takesAllPaths(route),
+    hidesWildcardHosts: takesAllPaths(route),
     ...(ingress && { isForOwnHost: true }),
   };
   return route.rules.flatMap((record, ruleIndex) => {
@@ -96,7 +96,7 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
     const users = rule.actions?.basicAuth && objects.passwords?.(rule.actions.basicAuth.secret);
     const passwords = typeof users === 'string' ? undefined : users;
     const { isProtected } = record;
-    const turnsClientsAway = isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
+    const mayRejectClients = isProtected === true || (backendRefs.length === 0 && !isRedirect(rule));
     const extras = extraFieldsOf(rule, canary);
     return rule.matches.flatMap((match, matchIndex) => {
       // The further matches of an Ingress's rule are variants of the first, such as its lower-case form. The prefix
@@ -116,17 +116,17 @@ export function translateRoute(route: ServedRoute, context: RouteContext): Match
         passwords,
       } as const;
       const weighRuleBackends = (weights = rule.backendRefs): readonly WeightedBackend[] => {
-        const shares = weighBackends({ ...rule, backendRefs: weights }, ruleContext, (index) =>
+        const shares = listWeightedBackends({ ...rule, backendRefs: weights }, ruleContext, (index) =>
           serversOf(backends[index]),
         );
-        const sharesWithRule = withRule(shares, object, ingress?.rule ?? ruleIndex, turnsClientsAway);
+        const sharesWithRule = assignToRule(shares, object, ingress?.rule ?? ruleIndex, mayRejectClients);
         return extras ? sharesWithRule.map((share) => ({ ...share, ...extras })) : sharesWithRule;
       };
       const variants = canary
         ? splitForCanary(canary, serversOf(backends[1]), weighRuleBackends)
         : [{ outcome: weighRuleBackends() }];
       const order = ruleIndex * maxMatches + matchIndex;
-      // An Ingress has all requests for its paths, whatever the protocol of its servers.
+      // The rule of an Ingress matches gRPC and other requests alike, whatever the protocol of its servers.
       const grpcField = ingress ? {} : { isGrpc };
       return hosts.flatMap((host) =>
         addCookieMatches(
@@ -179,13 +179,13 @@ function addCookieMatches(variants: Matches): Matches {
           },
         ],
   );
-  // The order must not depend on weights, because a change of the conditions needs a reload.
+  // The order must not depend on weights, because HAProxy must reload when the conditions change.
   return [...sessions.toSorted((a, b) => compareText(a.cookie, b.cookie)), ...variants];
 }
 
 /**
- * Whether the clients with a backend's cookie go to the other backends, as they do if it has no servers. The condition
- * for its cookie stays, because removing it needs a reload.
+ * Whether the clients with a backend's cookie go to the other backends, as they do if it has no servers. The match for
+ * its cookie stays, because HAProxy would have to reload to remove it.
  */
 function losesItsSessions({ backend, losesSessions = false }: WeightedBackend): boolean {
   return losesSessions || backend.servers.length === 0;

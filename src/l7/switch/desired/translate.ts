@@ -18,7 +18,7 @@ import type { FoundServers, WeightedBackend } from './backends.ts';
 import type { DesiredSwitchState } from './desired-state.ts';
 import { FrontendRoutes } from './frontend-routes.ts';
 import { withSessionCookie } from './gateway-policy.ts';
-import { openPorts, type OpenListener, type RejectedCertificate } from './open-ports.ts';
+import { computeOpenPorts, type OpenListener, type RejectedCertificate } from './open-ports.ts';
 import type { Matches } from './port-layers.ts';
 import { withCurrentWeights } from './reweigh.ts';
 import { RouteBudget } from './route-budget.ts';
@@ -47,12 +47,12 @@ export interface RouteChanges extends ListChanges<ServedRoute> {
 }
 
 /** The weighted backends that get the requests of a match. */
-type Outcome = readonly WeightedBackend[];
+type MatchTargets = readonly WeightedBackend[];
 
 interface ListenerState {
   /** The Gateway listener, with its port, policy and certificates. */
-  readonly open: OpenListener;
-  readonly table: RouteTable<Outcome>;
+  readonly openListener: OpenListener;
+  readonly table: RouteTable<MatchTargets>;
   /** Undefined if the listener serves no client. */
   readonly frontend: FrontendRoutes | undefined;
   readonly counts: { httpRoutes: number };
@@ -64,8 +64,8 @@ interface Placement {
   readonly listener: ListenerState;
   readonly matches: Matches;
   /**
-   * The results of finding the servers of the route's backends (`findServers`). Only those are kept that yield more
-   * than a list of servers, such as health checks, or that depend on facts that may change.
+   * The results of `findServers` for the route's backends. A result is kept only if it has more than a list of servers,
+   * such as health checks, or if it depends on something that may change, such as health or DNS.
    */
   readonly lookups: readonly ServerLookup[];
 }
@@ -74,7 +74,7 @@ type RouteAtListener = Pick<Placement, 'route' | 'listener'>;
 /** The parts of the desired state that are collected from the lookups of servers. */
 type LookupResults = Pick<
   DesiredSwitchState,
-  'checks' | 'pools' | 'caCertificates' | 'rejections' | 'names' | 'http2Backends'
+  'checks' | 'weightedPools' | 'caCertificates' | 'rejections' | 'dnsNames' | 'http2Backends'
 >;
 
 /**
@@ -87,7 +87,7 @@ export class Translation {
   readonly #objects: SwitchObjects;
   readonly #rejectedCertificates: readonly unknown[];
   readonly #backendUses: BackendUses;
-  readonly #map: RouteMap<Outcome>;
+  readonly #map: RouteMap<MatchTargets>;
   readonly #frontends: readonly FrontendRoutes[];
   readonly #listeners: ReadonlyMap<GatewayRecord, readonly ListenerState[]>;
   /** The share of the quotas that the routes of each Gateway use. The map is empty if the quotas are off. */
@@ -111,16 +111,19 @@ export class Translation {
 
   /** @param objects must show later changes of Services and endpoints */
   constructor(objects: SwitchObjects, facts: RuntimeFacts) {
-    const { listeners, frontends, secrets, caCertificates } = openPorts(objects, facts.rejectedCertificates);
+    const { listeners, frontends, secrets, caCertificates } = computeOpenPorts(
+      objects,
+      facts.rejectedCertificates,
+    );
     const uses = new BackendUses(facts.allocations, objects);
-    const map = new RouteMap((outcome: Outcome) =>
+    const map = new RouteMap((outcome: MatchTargets) =>
       outcome
         .filter(({ weight }) => weight > 0)
         .map(({ backend, weight, rule, isUntimed }) => ({
           backend: uses.numberOf(backend),
           weight,
           tag: rule?.tag,
-          tenant: rule?.tenant,
+          tenant: rule?.namespaceTag,
           isUntimed,
         })),
     );
@@ -134,20 +137,20 @@ export class Translation {
     for (const frontend of this.#frontends)
       // These matches of a listener hand its connections over to another frontend, such as the one that terminates TLS.
       for (const [hostname, matches] of frontend.port.handOvers) {
-        frontend.count(matches, 1);
-        frontend.edit(hostname, new RouteTable<Outcome>().update([], matches));
+        frontend.countUses(matches, 1);
+        frontend.edit(hostname, new RouteTable<MatchTargets>().update([], matches));
       }
     const frontendOf = new Map(
       this.#frontends.flatMap((frontend) => frontend.port.served.map((listener) => [listener, frontend])),
     );
     this.#listeners = Map.groupBy(
-      listeners.map((open) => ({
-        open,
-        table: new RouteTable<Outcome>(),
-        frontend: frontendOf.get(open),
+      listeners.map((openListener) => ({
+        openListener,
+        table: new RouteTable<MatchTargets>(),
+        frontend: frontendOf.get(openListener),
         counts: { httpRoutes: 0 },
       })),
-      ({ open }) => open.gateway,
+      ({ openListener }) => openListener.gateway,
     );
     this.#gateways = [...new Set([...this.#listeners.keys(), ...(objects.gateways ?? [])])];
     const files = new Set(
@@ -159,7 +162,7 @@ export class Translation {
       [...secrets].flatMap(([file, { pem }]) => (files.has(file) ? [[file, pem]] : [])),
     );
     this.#fixedState = { secrets, certificates, sessionKeys: [] };
-    this.#replace([], this.#admit(), { facts, isCharged: false });
+    this.#replacePlacements([], this.#listAdmittedRoutes(), { facts, chargesBudgets: false });
     this.#desired = this.#commit(facts);
   }
 
@@ -206,19 +209,18 @@ export class Translation {
     if (touchedGateways.some((gateway) => this.#gatewaysWithIngresses.has(gateway))) return false;
     const wanted = [
       ...outdated.filter(({ route }) => !removedRoutes.has(route)),
-      ...touchedGateways.flatMap((gateway) => this.#assign(gateway, this.#attach(gateway, added))),
+      ...touchedGateways.flatMap((gateway) => this.#pairWithListeners(gateway, this.#attach(gateway, added))),
     ];
-    this.#replace(outdated, wanted, { facts, isCharged: parents.size > 0 });
+    this.#replacePlacements(outdated, wanted, { facts, chargesBudgets: parents.size > 0 });
     const budgets = touchedGateways.flatMap((gateway) => this.#budgets.get(gateway) ?? []);
-    // A budget that has been invalidated no longer knows how much of the quotas its routes use.
-    if (budgets.some(({ isKnown }) => !isKnown)) return false;
+    if (budgets.some(({ isKnown: isUsageKnown }) => !isUsageKnown)) return false;
     return (
       budgets.length === 0 || isSurelyWithinQuotas(budgets, [...this.#budgets.values()], this.#objects.quotas)
     );
   }
 
   /** Returns the routes of all Gateways that fit the quotas. */
-  #admit(): readonly RouteAtListener[] {
+  #listAdmittedRoutes(): readonly RouteAtListener[] {
     const routesByGateway = this.#gateways.map((gateway) => ({
       gateway,
       listeners: this.#attach(gateway, this.#objects.routesOf(objectKey(gateway))),
@@ -228,7 +230,7 @@ export class Translation {
       this.#budgets.set(gatewayRoutes.gateway, new RouteBudget(gatewayRoutes, this.#objects.quotas));
     const routesOverQuota = findRoutesOverQuota(underQuotas, this.#objects.quotas);
     return routesByGateway.flatMap((gatewayRoutes) =>
-      this.#assign(
+      this.#pairWithListeners(
         gatewayRoutes.gateway,
         closeRoutesOverQuota(
           gatewayRoutes.listeners,
@@ -248,18 +250,23 @@ export class Translation {
   }
 
   /** Pairs each attached route with the states of the listeners that serve it. */
-  #assign(gateway: GatewayRecord, attached: readonly AttachedListener[]): readonly RouteAtListener[] {
+  #pairWithListeners(
+    gateway: GatewayRecord,
+    attached: readonly AttachedListener[],
+  ): readonly RouteAtListener[] {
     const budget = this.#budgets.get(gateway);
     return attached.flatMap(({ listener: gatewayListener, routes }) => {
       const listeners =
-        this.#listeners.get(gateway)?.filter(({ open }) => open.listener === gatewayListener) ?? [];
-      // The routes of a listener that is not open count towards the quotas, but it has no table that would tell their
-      // size.
+        this.#listeners
+          .get(gateway)
+          ?.filter(({ openListener }) => openListener.listener === gatewayListener) ?? [];
+      // The routes of a listener that is not open count towards the quotas too. Such a listener has no route table that
+      // would tell their size, so the usage of the budget becomes unknown.
       if (listeners.length === 0 && routes.length > 0) budget?.invalidate();
       for (const { namespace } of routes) budget?.namespaces.add(namespace);
       const admitted = new Set(routes);
       return listeners.flatMap((listener) => {
-        const { passthroughRoute } = listener.open;
+        const { passthroughRoute } = listener.openListener;
         return (passthroughRoute ? [passthroughRoute].filter((route) => admitted.has(route)) : routes).map(
           (route) => ({
             route,
@@ -271,18 +278,18 @@ export class Translation {
   }
 
   /**
-   * Replaces placements in the tables and the map. With `isCharged`, the change is added to the budgets of the
-   * Gateways.
+   * Replaces placements in the route tables and the route map. With `chargesBudgets`, the change is added to the
+   * budgets of the Gateways.
    */
-  #replace(
+  #replacePlacements(
     outdated: readonly Placement[],
     wanted: readonly RouteAtListener[],
-    { facts, isCharged }: { readonly facts: RuntimeFacts; readonly isCharged: boolean },
+    { facts, chargesBudgets }: { readonly facts: RuntimeFacts; readonly chargesBudgets: boolean },
   ): void {
     const before = Map.groupBy(outdated, ({ listener }) => listener);
     const after = Map.groupBy(wanted, ({ listener }) => listener);
     const newPlacements = [...new Set([...before.keys(), ...after.keys()])].flatMap((listener) => {
-      const { open, table, frontend, counts } = listener;
+      const { openListener, table, frontend, counts } = listener;
       const old = before.get(listener) ?? [];
       const placed = this.#translateAtListener(listener, after.get(listener) ?? [], facts);
       const [removed, added] = [
@@ -290,17 +297,17 @@ export class Translation {
         placed.flatMap(({ matches }) => matches),
       ];
       const edits = table.update(removed, added);
-      frontend?.count(removed, -1);
-      frontend?.count(added, 1);
-      frontend?.edit(open.hostname, edits);
+      frontend?.countUses(removed, -1);
+      frontend?.countUses(added, 1);
+      frontend?.edit(openListener.hostname, edits);
       const hadHttp = counts.httpRoutes > 0;
       counts.httpRoutes += countHttpRoutes(placed) - countHttpRoutes(old);
       const hasHttp = counts.httpRoutes > 0;
-      const budget = isCharged ? this.#budgets.get(open.gateway) : undefined;
+      const budget = chargesBudgets ? this.#budgets.get(openListener.gateway) : undefined;
       // The first HTTPRoute gives every match of a GRPCRoute another condition.
       if (hasHttp !== hadHttp) budget?.invalidate();
-      budget?.charge({
-        listener: open.listener,
+      budget?.addChange({
+        listener: openListener.listener,
         routes: listRoutes(edits),
         hasHttp,
         entries: countEntries(edits),
@@ -329,25 +336,27 @@ export class Translation {
     wanted: readonly RouteAtListener[],
     facts: RuntimeFacts,
   ): readonly Placement[] {
-    const { open } = listener;
+    const { openListener } = listener;
     const sources = { objects: this.#objects, facts: this.#lookupFactsOf(facts) };
     const lookupCache = new Map<string, ServerLookup>();
     return wanted.map(({ route }) => {
       const lookups = new Set<ServerLookup>();
       const isSticky =
         isIngressRoute(route) && route.rules.some((record) => ruleOf(record)?.actions?.isSticky);
-      const policy = isSticky ? withSessionCookie(open.policy, open.gateway) : open.policy;
+      const policy = isSticky
+        ? withSessionCookie(openListener.policy, openListener.gateway)
+        : openListener.policy;
       const matches = translateRoute(route, {
-        listener: open.listener,
+        listener: openListener.listener,
         policy,
-        isPassthrough: open.isPassthrough,
+        isPassthrough: openListener.isPassthrough,
         objects: this.#objects,
         isBehindNat:
-          this.#objects.hasSourceNat === true && !this.#objects.wantsClientAddresses?.(open.gateway),
+          this.#objects.hasSourceNat === true && !this.#objects.wantsClientAddresses?.(openListener.gateway),
         serversOf: (backend, isAuth = false) => {
           if (backend?.kind !== 'found') return 'The backend of this route does not exist.';
           const key = `${objectKey(backend.ref)}:${backend.port.port} ${isAuth} ${isSticky} ${backend.ref.needsTls}`;
-          const listenerContext = { ...open, policy: isAuth ? undefined : policy };
+          const listenerContext = { ...openListener, policy: isAuth ? undefined : policy };
           const lookup = lookupCache.get(key) ?? findServers(backend, listenerContext, sources);
           lookupCache.set(key, lookup);
           if (!hasOnlyServers(lookup)) lookups.add(lookup);
@@ -367,7 +376,7 @@ export class Translation {
     const listeners = this.#frontends.map((frontend) => frontend.commit());
     const configuration = { listeners, conditionLists, backends: uses.allocations };
     const desired = { ...this.#fixedState, ...this.#lookupResults, ...uses, rows, configuration };
-    return desired.pools.length === 0 ? desired : withCurrentWeights(desired, weightOf);
+    return desired.weightedPools.length === 0 ? desired : withCurrentWeights(desired, weightOf);
   }
 
   #lookupFactsOf(facts: RuntimeFacts): LookupFacts {
@@ -378,7 +387,7 @@ export class Translation {
       weightOf,
       addressesOf,
       hasHttp2WebSockets,
-      isServed: (server) => this.#backendUses.isServed(server),
+      isServed: (server) => this.#backendUses.isInSlot(server),
     };
   }
 }
@@ -392,11 +401,11 @@ function countHttpRoutes(placements: readonly Placement[]): number {
   return placements.filter(({ route }) => route.kind === 'HTTPRoute').length;
 }
 
-function countEntries(edits: readonly TableEdit<Outcome>[]): number {
+function countEntries(edits: readonly TableEdit<MatchTargets>[]): number {
   return edits.filter(({ path, matches }) => path !== undefined && matches !== undefined).length;
 }
 
-function listRoutes(edits: readonly TableEdit<Outcome>[]): readonly ServedRoute[] {
+function listRoutes(edits: readonly TableEdit<MatchTargets>[]): readonly ServedRoute[] {
   return [...new Set(edits.flatMap(({ matches = [] }) => matches.flatMap(({ source }) => source ?? [])))];
 }
 
@@ -405,10 +414,12 @@ function hasOnlyServers({
   pools,
   caCertificates,
   rejections,
-  names,
+  dnsNames,
   dependencies,
 }: ServerLookup): boolean {
-  return [checks, pools, caCertificates, rejections, names, dependencies].every(({ length }) => length === 0);
+  return [checks, pools, caCertificates, rejections, dnsNames, dependencies].every(
+    ({ length }) => length === 0,
+  );
 }
 
 function listHttp2Backends(placements: readonly Placement[]): readonly FoundServers[] {
@@ -429,11 +440,15 @@ function collectLookupResults(
     checks: [
       ...new Map(allLookups.flatMap(({ checks }) => checks).map((check) => [check.id, check])).values(),
     ],
-    pools: [...new Map(allLookups.flatMap(({ pools }) => pools).map((pool) => [pool.key, pool])).values()],
+    weightedPools: [
+      ...new Map(allLookups.flatMap(({ pools }) => pools).map((pool) => [pool.key, pool])).values(),
+    ],
     caCertificates: new Map([...clientCas, ...allLookups.flatMap(({ caCertificates }) => caCertificates)]),
     http2Backends: listHttp2Backends(placements),
     rejections: allLookups.flatMap(({ rejections }) => rejections),
-    names: [...new Map(allLookups.flatMap(({ names }) => names).map((use) => [JSON.stringify(use), use]))]
+    dnsNames: [
+      ...new Map(allLookups.flatMap(({ dnsNames }) => dnsNames).map((use) => [JSON.stringify(use), use])),
+    ]
       .toSorted(([a], [b]) => compareText(a, b))
       .map(([, use]) => use),
   };

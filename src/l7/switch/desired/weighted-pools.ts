@@ -11,8 +11,8 @@ export interface WeightedPool {
   readonly scheduler: SchedulerName;
   readonly policy: WeightPolicy;
   /**
-   * Set if the user has written a `slowStart`. HAProxy applies that as directors apply their ramp, so the computed
-   * weights must have no ramp of their own.
+   * Set if the user has written a `slowStart`. HAProxy then raises the weight of a new server, as directors do with
+   * their ramp. So the computed weights must have no ramp of their own.
    */
   readonly directorsRamp?: true;
   /** By `198.51.100.11:8080`. */

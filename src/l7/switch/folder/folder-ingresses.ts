@@ -77,17 +77,18 @@ function describeClass({ className }: Ingress): string {
 const recordOf = memoize((resource: IngressResource): Ingress => {
   const { metadata } = resource;
   const parsed = parseIngress({ ...resource, metadata: { ...metadata } });
-  // The names of hosts and Secrets become keys of the route map and names of files.
-  const isName = (name: string | undefined) => /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,252}$/.test(name ?? 'none');
+  // Hostnames become keys of HAProxy's route map, and the names of Secrets become file names, so both must be safe.
+  const isSafeName = (name: string | undefined) =>
+    /^(?:\*\.)?[a-z0-9][-a-z0-9.]{0,252}$/.test(name ?? 'none');
   return {
     ...parsed,
     // An Ingress without a creationTimestamp is the newest, because `never` sorts after every date.
     createdAt: metadata.creationTimestamp ?? 'never',
     rules: parsed.rules
       .map((rule) => ({ ...rule, host: rule.host?.toLowerCase() }))
-      .filter(({ host }) => isName(host)),
-    ...(parsed.rules.some(({ host }) => !isName(host?.toLowerCase())) && { defaultBackend: undefined }),
-    tls: parsed.tls.filter(({ secretName }) => isName(secretName)),
+      .filter(({ host }) => isSafeName(host)),
+    ...(parsed.rules.some(({ host }) => !isSafeName(host?.toLowerCase())) && { defaultBackend: undefined }),
+    tls: parsed.tls.filter(({ secretName }) => isSafeName(secretName)),
     // `mistakes` make all requests of the Ingress fail. A stand-in is the generated replacement of a rejected manifest.
     mistakes: [
       ...(resource.isStandIn === true ? ['Its manifest is rejected.'] : []),

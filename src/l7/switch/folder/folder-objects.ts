@@ -4,7 +4,7 @@ import type { ServerAddress } from '../desired/server-choice.ts';
 import type { SwitchObjects } from '../desired/switch-objects.ts';
 import type { FolderRecords } from './records.ts';
 
-/** What the translator gets from a folder, and what is needed to explain its problems. */
+/** The objects that the L7 switch reads from a folder of manifests, with what is needed to explain their problems. */
 export interface FolderObjects extends SwitchObjects {
   readonly records: FolderRecords;
   /** Returns why an address may not be a server, or undefined if it may. */

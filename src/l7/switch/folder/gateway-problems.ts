@@ -21,21 +21,24 @@ import type { RuntimeFacts } from '../desired/translate.ts';
 import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
-interface CertificateFacts extends Pick<RuntimeFacts, 'rejectedCertificates'> {
+interface CertificateCheckContext extends Pick<RuntimeFacts, 'rejectedCertificates'> {
   readonly nowMs: number | undefined;
 }
 
 /** Assigns each HTTP, HTTPS and TLS listener the port of a VirtualService, and returns the problems with that. */
-export function openListeners(gateways: readonly GatewayRecord[], ports: VirtualPorts): readonly Rejection[] {
+export function assignListenerPorts(
+  gateways: readonly GatewayRecord[],
+  ports: VirtualPorts,
+): readonly Rejection[] {
   return gateways.flatMap((gateway) =>
     gateway.listeners.flatMap((listener) =>
-      needsSwitch(listener) ? atListener(gateway, listener, ports.add(gateway, listener)) : [],
+      needsSwitch(listener) ? locateListenerProblems(gateway, listener, ports.add(gateway, listener)) : [],
     ),
   );
 }
 
 /** Turns the problems of a listener into rejections that point to it in the spec of its Gateway or ListenerSet. */
-function atListener(
+function locateListenerProblems(
   gateway: GatewayRecord,
   listener: GatewayListener,
   problems: readonly RouteObjectProblem[],
@@ -49,7 +52,7 @@ function atListener(
 export function findGatewayProblems(
   objects: FolderObjects,
   resources: readonly GatewayResource[],
-  facts: CertificateFacts,
+  facts: CertificateCheckContext,
 ): readonly Rejection[] {
   const { gateways } = objects.records;
   const gatewayProblems = resources.flatMap((resource) => {
@@ -60,7 +63,7 @@ export function findGatewayProblems(
       ...locateProblems('Gateway', gateway, [], checkGateway(gateway, resource, objects)),
       ...locateProblems('Gateway', gateway, ['tls'], checkClientCertificates(gateway, objects, facts)),
       ...validateListeners(gateway, { hasSwitches: true }).flatMap((validated) =>
-        atListener(gateway, validated.listener, [
+        locateListenerProblems(gateway, validated.listener, [
           ...checkListener(validated),
           ...checkCertificates(gateway, validated.listener, objects, facts),
         ]),
@@ -97,7 +100,7 @@ function findUnusedListenerSets({
 function checkClientCertificates(
   gateway: GatewayRecord,
   objects: FolderObjects,
-  { rejectedCertificates }: CertificateFacts,
+  { rejectedCertificates }: CertificateCheckContext,
 ): readonly RouteObjectProblem[] {
   const caProblems = gateway.listeners
     .flatMap((listener) => findClientCaRefs(gateway, listener, objects))
@@ -200,7 +203,7 @@ function checkCertificates(
   gateway: GatewayRecord,
   listener: GatewayListener,
   objects: FolderObjects,
-  { rejectedCertificates, nowMs }: CertificateFacts,
+  { rejectedCertificates, nowMs }: CertificateCheckContext,
 ): readonly RouteObjectProblem[] {
   if (!terminatesTls(listener)) return [];
   return findCertificateRefs(gateway, listener, objects).flatMap(

@@ -41,9 +41,9 @@ export function findIngressProblems(
       .flatMap((backend) =>
         checkBackend(backend, objects).map((problem) => ({
           ...problem,
-          // `isSharedAuthService` is false for the server of an `auth-url` that its IngressClass does not share, and unset for an
-          // ordinary backend. `isOfLogin` marks the problems of such a server, which are reported at the annotations of
-          // the Ingress.
+          // `isOfLogin` marks the problems of an authorization server (`auth-url`), which are reported at the
+          // annotations of the Ingress. `isSharedAuthService` is false for such a server if its IngressClass does not
+          // share it, and is unset for an ordinary backend.
           isOfLogin: backend.ref.isSharedAuthService === false,
         })),
       );

@@ -20,7 +20,7 @@ export interface ProxySenders {
  * contain the address of a director, but a folder of manifests does not list the directors. So this uses the addresses
  * that it does know: the Gateway's VIPs, the hosts that run its L7 switches, and this host.
  */
-export function checkProxySenders(
+export function createProxySenderCheck(
   {
     balancingPolicies,
     realServers,
@@ -28,17 +28,18 @@ export function checkProxySenders(
   }: GroupedResources & { readonly ownAddresses: readonly string[] | undefined },
   records: FolderRecords,
 ): (gateway: GatewayRecord) => ProxySenders {
-  const policyBy = (key: string) => balancingPolicies.find(({ metadata }) => objectKey(metadata) === key);
+  const findPolicyByKey = (key: string) =>
+    balancingPolicies.find(({ metadata }) => objectKey(metadata) === key);
   return memoize((gateway: GatewayRecord): ProxySenders => {
     const gatewayClass = records.gatewayClasses.get(gateway.className);
     const owners = [
       gateway,
       gatewayClass?.controllerName === gatewayControllerName ? gatewayClass : undefined,
     ];
-    const policy = findPolicies(owners, policyBy).find(({ spec }) => spec.requests !== undefined);
+    const policy = findPolicies(owners, findPolicyByKey).find(({ spec }) => spec.requests !== undefined);
     const senders = policy?.spec.requests?.proxyProtocolFrom ?? [];
     if (policy === undefined || senders.length === 0) return {};
-    const nodeAddresses = records
+    const vipsAndSwitchHosts = records
       .virtualServicesOf(gateway)
       .flatMap(({ metadata, spec }) => [
         ...(spec.addresses ?? []).flatMap(({ ip }) => ip ?? []),
@@ -48,7 +49,7 @@ export function checkProxySenders(
       ]);
     const why = findProxySenderProblem(senders, {
       snatRemedy: records.snatRemedyOf(objectKey(gateway)),
-      nodeAddresses: [...nodeAddresses, ...(ownAddresses as readonly IpAddress[])],
+      nodeAddresses: [...vipsAndSwitchHosts, ...(ownAddresses as readonly IpAddress[])],
       podCidrs: [],
     });
     if (why === undefined) return { accepted: senders };

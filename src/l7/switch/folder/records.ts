@@ -1,4 +1,4 @@
-/** Turns manifests into the records that a cluster's watches give. A RealServer becomes the Service of its name. */
+/** Turns manifests into the records that a cluster's watches give. A RealServer becomes a Service of the same name. */
 import {
   apiGroup,
   listExternalAuth,
@@ -75,28 +75,32 @@ export class FolderRecords {
       !labels.has(name) && resources.unreadableNamespaces.includes(name)
         ? undefined
         : { ...labels.get(name), 'kubernetes.io/metadata.name': name };
-    this.listenerSets = byKey(resources.listenerSets.map(asObject).map(parseListenerSet));
-    const sets = Map.groupBy(this.listenerSets.values(), ({ gateway }) => gateway);
-    const quotas = makeQuotas(() => Infinity);
+    this.listenerSets = byKey(resources.listenerSets.map(toKubeObject).map(parseListenerSet));
+    const listenerSetsByGateway = Map.groupBy(this.listenerSets.values(), ({ gateway }) => gateway);
+    const unlimitedQuotas = makeQuotas(() => Infinity);
     this.gateways = byKey(
-      byName(resources.gateways.map(asObject).map(parseGateway)).map((gateway) =>
+      byName(resources.gateways.map(toKubeObject).map(parseGateway)).map((gateway) =>
         // The uid is dropped. Session cookies would be derived from it, and the copies of a file on different hosts may
         // not all have it.
-        withListenerSets({ ...gateway, quotas, uid: '' }, sets.get(objectKey(gateway)) ?? [], this.labelsOf),
+        withListenerSets(
+          { ...gateway, quotas: unlimitedQuotas, uid: '' },
+          listenerSetsByGateway.get(objectKey(gateway)) ?? [],
+          this.labelsOf,
+        ),
       ),
     );
     this.grants = resources.referenceGrants
-      .map(asObject)
+      .map(toKubeObject)
       .map(parseReferenceGrant)
-      .map((grant) => ({ ...grant, to: grant.to.map(asService) }));
+      .map((grant) => ({ ...grant, to: grant.to.map(realServerRefToService) }));
     this.tlsPolicies = resources.backendTlsPolicies
-      .map(asObject)
+      .map(toKubeObject)
       .map(parseBackendTlsPolicy)
-      .map((policy) => ({ ...policy, targets: policy.targets.map(asService) }));
+      .map((policy) => ({ ...policy, targets: policy.targets.map(realServerRefToService) }));
     this.gatewayClasses = new Map(
       resources.gatewayClasses.map((resource) => [
         resource.metadata.name,
-        parseGatewayClass(asObject(resource)),
+        parseGatewayClass(toKubeObject(resource)),
       ]),
     );
     this.#virtualServices = new Map(
@@ -112,7 +116,7 @@ export class FolderRecords {
     this.#realServers = new Map(
       resources.realServers.map((realServer) => [objectKey(realServer.metadata), realServer]),
     );
-    this.#externalServices = byKey(resources.externalServices.map(asObject).map(parseServicePorts));
+    this.#externalServices = byKey(resources.externalServices.map(toKubeObject).map(parseServicePorts));
     this.ingresses = listIngresses(resources, (key) => this.snatRemedyOf(key));
     this.ingressBackends = Map.groupBy(
       this.listIngressRoutes().flatMap(({ backendRefs }) => backendRefs),
@@ -144,7 +148,8 @@ export class FolderRecords {
 
   /**
    * Returns the Gateway for the key of a route's parent. A route may also name a VirtualService as its parent, which an
-   * implicit Gateway then represents. Its name contains a space, so no real Gateway can have the same.
+   * implicit Gateway then represents. The name of an implicit Gateway contains a space, so it never collides with that
+   * of a real one.
    */
   parent(key: string): GatewayRecord | undefined {
     const virtualService = this.#virtualServices.get(key);
@@ -160,7 +165,7 @@ export class FolderRecords {
     const gatewayAddresses = new Set<string | undefined>(gateway.addresses.map(({ value }) => value));
     if (gatewayAddresses.size > 0)
       return inNamespace.filter(({ spec }) => spec.addresses?.some(({ ip }) => gatewayAddresses.has(ip)));
-    const name = virtualServiceOf(gateway) ?? gateway.name;
+    const name = implicitGatewayParentOf(gateway) ?? gateway.name;
     return inNamespace.filter(({ metadata }) => metadata.name === name);
   }
 
@@ -255,7 +260,7 @@ function implicitName(virtualService: string): string {
 }
 
 /** Returns the name of the VirtualService that an implicit Gateway represents, or undefined for a user's Gateway. */
-export function virtualServiceOf({ name }: { readonly name: string }): string | undefined {
+export function implicitGatewayParentOf({ name }: { readonly name: string }): string | undefined {
   return name.startsWith(implicitPrefix) ? name.slice(implicitPrefix.length) : undefined;
 }
 
@@ -277,20 +282,22 @@ export function listSwitchablePorts({
 function implicitGateway(virtualService: VirtualServiceResource): GatewayRecord {
   const { namespace, name } = virtualService.metadata;
   const listeners = listSwitchablePorts(virtualService).map((port) => ({ ...port, protocol: 'HTTP' }));
-  return parseGateway(asObject({ metadata: { namespace, name: implicitName(name) }, spec: { listeners } }));
+  return parseGateway(
+    toKubeObject({ metadata: { namespace, name: implicitName(name) }, spec: { listeners } }),
+  );
 }
 
 function routeRecord(resource: RouteResource, realServers: FolderRecords['realServers']): Route {
-  const parsed = parseGatewayRoute(resource.kind, asObject(resource));
+  const parsed = parseGatewayRoute(resource.kind, toKubeObject(resource));
   const route = {
     ...parsed,
     // A route without a creationTimestamp is the newest, because `never` sorts after every date.
     createdAt: resource.metadata.creationTimestamp ?? 'never',
     hostnames: resource.spec.hostnames,
-    parentRefs: parsed.parentRefs.map(asGateway),
+    parentRefs: parsed.parentRefs.map(toGatewayParentRef),
   };
   const refOf = (writtenRef: Readonly<Record<string, unknown>>): BackendRef => {
-    const ref = asService(parseBackendRef(writtenRef, route));
+    const ref = realServerRefToService(parseBackendRef(writtenRef, route));
     const { ports = [] } = realServers.get(objectKey(ref))?.spec ?? {};
     return { ...ref, port: ref.port ?? (ports.length === 1 ? ports[0]?.port : undefined) };
   };
@@ -326,22 +333,24 @@ function serviceRecord(
     spec.ports.length > 0
       ? spec.ports
       : [...new Set(refs.flatMap(({ port }) => port ?? []))].map((port) => ({ port }));
-  return parseServicePorts(asObject({ metadata, spec: { ports } }));
+  return parseServicePorts(toKubeObject({ metadata, spec: { ports } }));
 }
 
-function asService<Ref extends { readonly group: string; readonly kind: string }>(ref: Ref): Ref {
+function realServerRefToService<Ref extends { readonly group: string; readonly kind: string }>(
+  ref: Ref,
+): Ref {
   const isRealServer = ref.group === apiGroup && ref.kind === 'RealServer';
   return isRealServer ? { ...ref, group: serviceType.group, kind: serviceType.kind } : ref;
 }
 
-function asGateway(parent: ParentRef): ParentRef {
+function toGatewayParentRef(parent: ParentRef): ParentRef {
   const { group, kind } = gatewayType;
   return parent.kind === 'VirtualService'
     ? { ...parent, group, kind, name: implicitName(parent.name) }
     : parent;
 }
 
-function asObject({
+function toKubeObject({
   metadata,
   spec,
 }: {

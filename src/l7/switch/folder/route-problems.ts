@@ -3,7 +3,7 @@ import { routeRangesAnnotation, type FieldPath, type HttpRouteFilter, type HttpR
 import { objectKey } from '#base';
 import type { BackendRef, GatewayListener, GatewayRecord, ParentRef } from '#cluster';
 import {
-  attach,
+  attachRoute,
   findBackends,
   isListenerSet,
   validateListeners,
@@ -11,11 +11,11 @@ import {
   type ValidatedListener,
 } from '#gateway';
 import type { Rejection } from '#plan';
-import { isHost } from '../configuration/filters.ts';
+import { isHostHeader } from '../configuration/filters.ts';
 import type { SwitchObjects } from '../desired/switch-objects.ts';
 import { Tally, type UseDelta } from '../routes/tally.ts';
 import { locateProblems, type FolderObjects, type RouteObjectProblem } from './folder-objects.ts';
-import { virtualServiceOf, type FolderRecords, type Route } from './records.ts';
+import { implicitGatewayParentOf, type FolderRecords, type Route } from './records.ts';
 import type { VirtualPorts } from './virtual-ports.ts';
 
 /**
@@ -37,7 +37,7 @@ export class RouteParents {
   }
 
   /** Adds (`step` 1) or removes (-1) a route's use of its parents, and returns its problems with them. */
-  count(route: Route, step: UseDelta): readonly Rejection[] {
+  updateUseCounts(route: Route, step: UseDelta): readonly Rejection[] {
     return route.parentRefs.flatMap((parent, index) =>
       locateProblems(route.kind, route, ['parentRefs', index], this.#check(route, parent, step)),
     );
@@ -64,7 +64,7 @@ export class RouteParents {
   }
 
   #check(route: Route, parent: ParentRef, step: UseDelta): readonly RouteObjectProblem[] {
-    const virtualService = virtualServiceOf(parent);
+    const virtualService = implicitGatewayParentOf(parent);
     const gateway = this.#records.parent(this.#records.gatewayKeyOf(parent));
     if (gateway === undefined) {
       const gatewayOrSet = isListenerSet(parent)
@@ -76,7 +76,7 @@ export class RouteParents {
     }
     const listeners = this.#listeners.get(gateway) ?? validateListeners(gateway, { hasSwitches: true });
     this.#listeners.set(gateway, listeners);
-    const attachment = attach(route, parent, gateway, { listeners, labelsOf: this.#labelsOf });
+    const attachment = attachRoute(route, parent, gateway, { listeners, labelsOf: this.#labelsOf });
     if (virtualService === undefined) return attachment.kind === 'refused' ? [attachment] : [];
     if (attachment.kind === 'attached')
       return attachment.listeners.flatMap(({ listener }) => this.#open(gateway, listener, step));
@@ -162,7 +162,7 @@ export function findFilterProblems(route: Route): readonly Rejection[] {
 
 function checkFilters(filters: readonly HttpRouteFilter[], owner: FieldPath): readonly RouteObjectProblem[] {
   return filters.flatMap(({ requestHeaderModifier }, index): readonly RouteObjectProblem[] => {
-    const hostIndex = requestHeaderModifier?.remove.findIndex(isHost) ?? -1;
+    const hostIndex = requestHeaderModifier?.remove.findIndex(isHostHeader) ?? -1;
     if (hostIndex === -1) return [];
     const path = [...owner, 'filters', index, 'requestHeaderModifier', 'remove', hostIndex];
     const message = 'Host is not removed, because every request needs it. A URLRewrite filter can change it.';

@@ -1,8 +1,8 @@
 import { objectKey } from '#base';
 import {
   attachRoutes,
-  findShadowed,
-  shadowedAdvice,
+  findShadowedRoutes,
+  shadowedRouteMessageEnd,
   validateListeners,
   writtenKindOf,
   type ServedRoute,
@@ -15,7 +15,7 @@ import type { FolderRecords } from './records.ts';
  * Warns of the routes that are shadowed: they get no clients at any of their listeners, because routes that take
  * precedence have all their matches. This examines every route, so it is slow for many.
  */
-export function findShadowProblems(records: FolderRecords): readonly Rejection[] {
+export function warnOfShadowedRoutes(records: FolderRecords): readonly Rejection[] {
   const routes = records.listRoutes();
   const parents = [...routes, ...records.listIngressRoutes()].flatMap((route) =>
     route.parentRefs.map((parent) => ({ key: records.gatewayKeyOf(parent), route })),
@@ -34,7 +34,7 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
       gatewayRoutes.map(({ route }) => route),
       options,
     )) {
-      const shadowed = findShadowed(attached);
+      const shadowed = findShadowedRoutes(attached);
       for (const [route, winner] of shadowed) shadowedBy.set(route, winner);
       for (const route of attached.routes) if (!shadowed.has(route)) serving.add(route);
     }
@@ -42,7 +42,7 @@ export function findShadowProblems(records: FolderRecords): readonly Rejection[]
   return routes.flatMap((route) => {
     const winner = shadowedBy.get(route);
     if (winner === undefined || serving.has(route)) return [];
-    const message = `It is shadowed: ${writtenKindOf(winner)} ${objectKey(winner)} comes first and has its clients. ${shadowedAdvice}`;
+    const message = `It is shadowed: ${writtenKindOf(winner)} ${objectKey(winner)} comes first and has its clients. ${shadowedRouteMessageEnd}`;
     return locateProblems(route.kind, route, [], [{ severity: 'warning', reason: 'Shadowed', message }]);
   });
 }

@@ -7,11 +7,11 @@ import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { formatSocket } from '../desired/server-choice.ts';
 import type { BoundPort, Endpoints, SwitchObjects } from '../desired/switch-objects.ts';
 import { Translation, type RuntimeFacts } from '../desired/translate.ts';
-import { findGatewayProblems, openListeners } from './gateway-problems.ts';
+import { findGatewayProblems, assignListenerPorts } from './gateway-problems.ts';
 import type { FolderObjects } from './folder-objects.ts';
 import { findIngressProblems } from './ingress-problems.ts';
 import { findPolicyProblems } from './policy-problems.ts';
-import { checkProxySenders } from './proxy-senders.ts';
+import { createProxySenderCheck } from './proxy-senders.ts';
 import { byName, FolderRecords, type Route } from './records.ts';
 import {
   findBackendProblems,
@@ -19,7 +19,7 @@ import {
   findSourceRangeProblems,
   RouteParents,
 } from './route-problems.ts';
-import { findShadowProblems } from './shadow-problems.ts';
+import { warnOfShadowedRoutes } from './shadow-problems.ts';
 import { isBoundByName, VirtualPorts, type HostPorts } from './virtual-ports.ts';
 
 /**
@@ -72,7 +72,7 @@ export class FolderTranslation {
   constructor(input: FolderInput) {
     const records = new FolderRecords(input);
     const { labelsOf } = records;
-    const sendersOf = checkProxySenders(input, records);
+    const sendersOf = createProxySenderCheck(input, records);
     const proxySendersOf: SwitchObjects['proxySendersOf'] = (gateway) => sendersOf(gateway).accepted;
     const ports = new VirtualPorts(input, input, {
       proxySendersOf,
@@ -82,13 +82,13 @@ export class FolderTranslation {
     const routes = records.listRoutes();
     this.#input = input;
     this.#parents = new RouteParents(records, ports, labelsOf);
-    const byAddress = openListeners(
+    const byAddress = assignListenerPorts(
       gateways.filter((gateway) => !isBoundByName(gateway)),
       ports,
     );
-    const parentProblems = new Map(routes.map((route) => [route, this.#parents.count(route, 1)]));
+    const parentProblems = new Map(routes.map((route) => [route, this.#parents.updateUseCounts(route, 1)]));
     this.#parents.commit();
-    this.#portProblems = { byAddress, byName: openListeners(gateways.filter(isBoundByName), ports) };
+    this.#portProblems = { byAddress, byName: assignListenerPorts(gateways.filter(isBoundByName), ports) };
     this.#proxySenderRejections = gateways.flatMap((gateway) => sendersOf(gateway).rejections ?? []);
     this.#objects = makeFolderObjects(input, records, {
       ports: ports.list(),
@@ -96,7 +96,7 @@ export class FolderTranslation {
       proxySendersOf,
       routes: [...routes, ...records.listIngressRoutes()],
     });
-    this.#translation = new Translation(this.#objects, factsOf(input));
+    this.#translation = new Translation(this.#objects, runtimeFactsOf(input));
     this.#checkRoutes(parentProblems);
   }
 
@@ -109,10 +109,10 @@ export class FolderTranslation {
       ...this.#portProblems.byAddress,
       ...routeProblems.flatMap(({ parents }) => parents),
       ...this.#portProblems.byName,
-      ...findGatewayProblems(objects, input.gateways, { ...factsOf(input), nowMs: input.nowMs }),
+      ...findGatewayProblems(objects, input.gateways, { ...runtimeFactsOf(input), nowMs: input.nowMs }),
       ...routeProblems.flatMap(({ backends }) => backends),
       ...routeProblems.flatMap(({ filters }) => filters),
-      ...findIngressProblems(objects, factsOf(input)),
+      ...findIngressProblems(objects, runtimeFactsOf(input)),
       ...findPolicyProblems(objects),
       ...this.#proxySenderRejections,
       ...desired.rejections,
@@ -131,7 +131,7 @@ export class FolderTranslation {
    * change does not wait for them.
    */
   get shadowed(): readonly Rejection[] {
-    return (this.#shadowed ??= findShadowProblems(this.#objects.records));
+    return (this.#shadowed ??= warnOfShadowedRoutes(this.#objects.records));
   }
 
   /** @returns false if a new translation is needed, and this one must no longer be used */
@@ -151,14 +151,16 @@ export class FolderTranslation {
     if (routes.removed.length + routes.added.length > 0) this.#shadowed = undefined;
     const changes = this.#objects.records.update(routes, realServers);
     for (const route of changes.removed) {
-      this.#parents.count(route, -1);
+      this.#parents.updateUseCounts(route, -1);
       this.#routeProblems.delete(route);
     }
-    const parentProblems = new Map(changes.added.map((route) => [route, this.#parents.count(route, 1)]));
+    const parentProblems = new Map(
+      changes.added.map((route) => [route, this.#parents.updateUseCounts(route, 1)]),
+    );
     // `commit` returns false if the routes may have changed which ports are open.
     if (!this.#parents.commit()) return false;
     this.#checkRoutes(parentProblems);
-    return this.#translation.update({ ...changes, services: new Set() }, factsOf(input));
+    return this.#translation.update({ ...changes, services: new Set() }, runtimeFactsOf(input));
   }
 
   #checkRoutes(parentProblems: ReadonlyMap<Route, readonly Rejection[]>): void {
@@ -171,7 +173,7 @@ export class FolderTranslation {
   }
 }
 
-function factsOf(input: FolderInput): RuntimeFacts {
+function runtimeFactsOf(input: FolderInput): RuntimeFacts {
   return {
     isUp: () => true,
     weightOf: () => undefined,
@@ -282,7 +284,7 @@ function makeFolderObjects(
       const realServer = records.realServers.get(objectKey(ref));
       return realServer && endpointsOf(realServer, port.port, serverProblemOf);
     },
-    mayServe: (namespace, server) => serverProblemOf(namespace, server) === undefined,
+    mayUseAsServer: (namespace, server) => serverProblemOf(namespace, server) === undefined,
   };
 }
 
@@ -316,13 +318,13 @@ function createServerCheck(
   { addressPools, virtualServices, ownAddresses = [] }: FolderInput,
   ports: readonly BoundPort[],
 ): FolderObjects['serverProblemOf'] {
-  const facts = {
+  const hostFacts = {
     ownAddresses: ownAddresses as readonly IpAddress[],
     uplinks: [],
     unavailableSchedulers: [],
     reservedCidrs: [],
   };
-  const policy = createServerPolicy({ facts, addressPools, namespaceLabels: undefined });
+  const policy = createServerPolicy({ facts: hostFacts, addressPools, namespaceLabels: undefined });
   const pools = compilePools(addressPools, undefined).list;
   const vips = new Set(virtualServices.flatMap(({ spec }) => (spec.addresses ?? []).map(({ ip }) => ip)));
   const binds = new Set(ports.flatMap((port) => port.binds));

@@ -12,7 +12,7 @@ import { matchServerPorts, targetPortsWithoutPod } from '#plan';
 import { formatSocket } from '../desired/server-choice.ts';
 import type { BoundPort, SwitchObjects } from '../desired/switch-objects.ts';
 import type { RouteObjectProblem } from './folder-objects.ts';
-import { listSwitchablePorts, virtualServiceOf, type FolderRecords } from './records.ts';
+import { listSwitchablePorts, implicitGatewayParentOf, type FolderRecords } from './records.ts';
 
 /** What is known about the addresses and occupied ports of the host that runs the L7 switch. */
 export interface HostPorts {
@@ -22,7 +22,7 @@ export interface HostPorts {
   readonly takenPorts?: ReadonlySet<string> | undefined;
 }
 
-type GatewayFacts = Pick<FolderRecords, 'virtualServicesOf'> & Pick<SwitchObjects, 'proxySendersOf'>;
+type GatewayLookups = Pick<FolderRecords, 'virtualServicesOf'> & Pick<SwitchObjects, 'proxySendersOf'>;
 
 interface OpenPort extends BoundPort {
   readonly listeners: (GatewayListener & { readonly gateway: GatewayRecord })[];
@@ -35,13 +35,13 @@ interface OpenPort extends BoundPort {
  */
 export class VirtualPorts {
   readonly #host: HostPorts;
-  readonly #gateways: GatewayFacts;
+  readonly #gateways: GatewayLookups;
   readonly #realServers: ReadonlyMap<string | undefined, readonly RealServerResource[]>;
   readonly #ports = new Map<string, OpenPort>();
   /** The key of the port that holds each socket. */
-  readonly #holders = new Map<string, string>();
+  readonly #portKeyBySocket = new Map<string, string>();
 
-  constructor({ realServers }: GroupedResources, host: HostPorts, gateways: GatewayFacts) {
+  constructor({ realServers }: GroupedResources, host: HostPorts, gateways: GatewayLookups) {
     this.#host = host;
     this.#gateways = gateways;
     this.#realServers = Map.groupBy(realServers, virtualServiceKeyOf);
@@ -65,7 +65,7 @@ export class VirtualPorts {
       if ('reason' in port) return port;
       if (port.listeners.some((other) => other.gateway === gateway && other.name === listener.name))
         return [];
-      const conflict = findConflict(port, gateway, listener) ?? this.#compareSenders(port, gateway);
+      const conflict = findConflict(port, gateway, listener) ?? this.#findProxySenderConflict(port, gateway);
       if (conflict === undefined) port.listeners.push({ ...listener, gateway });
       return conflict ?? [];
     });
@@ -75,7 +75,7 @@ export class VirtualPorts {
    * The Gateways of a port must accept the PROXY protocol from the same senders, because its header comes before
    * anything that tells the Gateways apart.
    */
-  #compareSenders(
+  #findProxySenderConflict(
     { port, listeners: [first] }: OpenPort,
     gateway: GatewayRecord,
   ): RouteObjectProblem | undefined {
@@ -99,9 +99,9 @@ export class VirtualPorts {
     const binds = servers
       .flatMap((server) => bindsOf(server, virtualService, virtualPort, ownAddresses))
       .toSorted();
-    const taken = binds.find((bind) => this.#holders.has(bind));
+    const taken = binds.find((bind) => this.#portKeyBySocket.has(bind));
     if (taken !== undefined) {
-      const message = `${taken} already gets the connections of ${this.#holders.get(taken)}; give this port of VirtualService ${metadata.name} another port in its RealServer.`;
+      const message = `${taken} already gets the connections of ${this.#portKeyBySocket.get(taken)}; give this port of VirtualService ${metadata.name} another port in its RealServer.`;
       return { reason: 'PortTaken', message };
     }
     const takenByOthers = binds.find((bind) => takenPorts?.has(bind));
@@ -113,7 +113,7 @@ export class VirtualPorts {
     }
     if (binds.length === 0)
       return describeMissingSwitch(virtualService, virtualPort, ownAddresses === undefined);
-    for (const bind of binds) this.#holders.set(bind, key);
+    for (const bind of binds) this.#portKeyBySocket.set(bind, key);
     const name = `VirtualService ${objectKey(metadata)} port ${port}`;
     const opened = { name, port, binds, listeners: [], drainMs: spec.drain.timeoutSeconds * 1000 };
     this.#ports.set(key, opened);
@@ -122,13 +122,13 @@ export class VirtualPorts {
 }
 
 /**
- * Whether a Gateway finds its VirtualService by name, because it lists no addresses. Such a Gateway comes last and
- * shares no port, so that a manifest copied from a cluster takes no traffic from one that names an address. Implicit
- * Gateways do not count. They are generated for the routes that name a VirtualService as their parent, and
- * `virtualServiceOf` returns its name.
+ * Whether a Gateway finds its VirtualService by name, because it lists no addresses. Such a Gateway gets its ports
+ * after all others, and shares none. So a manifest that is copied from a cluster takes no traffic from a Gateway that
+ * names an address. Implicit Gateways do not count. They are generated for the routes that name a VirtualService as
+ * their parent.
  */
 export function isBoundByName(gateway: GatewayRecord): boolean {
-  return gateway.addresses.length === 0 && virtualServiceOf(gateway) === undefined;
+  return gateway.addresses.length === 0 && implicitGatewayParentOf(gateway) === undefined;
 }
 
 function findConflict(
@@ -139,7 +139,7 @@ function findConflict(
   const [first] = listeners;
   if (first !== undefined && first.gateway !== gateway && isBoundByName(gateway)) {
     const owner =
-      virtualServiceOf(first.gateway) === undefined
+      implicitGatewayParentOf(first.gateway) === undefined
         ? `Gateway ${objectKey(first.gateway)}`
         : 'routes that name the VirtualService';
     const message = `Port ${port} belongs to ${owner}. To share it, list the address in spec.addresses.`;
@@ -159,7 +159,7 @@ function findConflict(
   if (holder === undefined) return undefined;
   const owner = `Gateway ${objectKey(holder.gateway)}`;
   const reason = isOtherProtocol ? 'ProtocolConflict' : 'HostnameConflict';
-  if (virtualServiceOf(gateway) !== undefined)
+  if (implicitGatewayParentOf(gateway) !== undefined)
     return { reason, message: `Port ${port} belongs to ${owner}; name it in parentRefs, with its kind.` };
   return isOtherProtocol
     ? {

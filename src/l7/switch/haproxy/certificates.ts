@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { findWeakCertificate } from '#api';
 import { sendCommand } from './command-socket.ts';
-import { withWriteErrors, writeFolder } from './files.ts';
+import { translateWriteErrors, writeFolder } from './files.ts';
 import { findHaproxy } from './haproxy-process.ts';
 import { maxPayloadBytes, commandError } from './run-time-changes.ts';
 
@@ -85,7 +85,7 @@ function tryCertificates(folder: string, certificates: Certificates): string | u
     ...[...certificates.keys()].map((file) => `  bind 127.0.0.1:1 ssl crt ${file}`),
     '',
   ].join('\n');
-  withWriteErrors(() => writeFolder(testFolder, [...certificates, ['haproxy.cfg', configuration]]));
+  translateWriteErrors(() => writeFolder(testFolder, [...certificates, ['haproxy.cfg', configuration]]));
   try {
     const { status, stderr } = spawnSync(findHaproxy(), ['-c', '-f', join(testFolder, 'haproxy.cfg')], {
       encoding: 'utf8',

@@ -136,7 +136,7 @@ export async function readLimitRejections(
  * go, so 99 % of the limit count as reached.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
-export async function findReachedLimit(socket: string): Promise<number | undefined> {
+export async function findReachedConnectionLimit(socket: string): Promise<number | undefined> {
   const info = await sendCommand(socket, 'show info');
   const limit = Number(/^Maxconn: (\d+)$/m.exec(info)?.[1]);
   return Number(/^CurrConns: (\d+)$/m.exec(info)?.[1]) >= 0.99 * limit ? limit : undefined;

@@ -26,7 +26,7 @@ const descriptionFile = 'routes.txt';
  * Up to this many routes, backends or objects, the files are written before HAProxy gets a change. Larger files take
  * milliseconds to write, so they follow after at most `saveDelayMs`, and one write serves many changes.
  */
-export const maxItemsToSaveFirst = 1000;
+export const maxItemsToSaveImmediately = 1000;
 export const saveDelayMs = 2000;
 
 /** What HAProxy starts with, and what we need to know of it after a restart. */
@@ -38,7 +38,7 @@ export interface SwitchFiles {
   readonly caCertificates: ReadonlyMap<string, string>;
   readonly sessionKeys: ReadonlyMap<string, string>;
   /** The keys and values of the route map. */
-  readonly entries: readonly (readonly [string, string])[];
+  readonly routeMapEntries: readonly (readonly [string, string])[];
   /**
    * The `backend` sections of the configuration: the backend that occupies each, and the servers in its slots (its
    * `server` lines).
@@ -115,7 +115,7 @@ export function readHandOverKey(stateDirectory: string): string {
   const storedKey = readText(file);
   if (storedKey !== undefined && /^[0-9a-f]{32}$/.test(storedKey)) return storedKey;
   const newKey = randomBytes(16).toString('hex');
-  withWriteErrors(() => writeFileSync(file, newKey, { mode: 0o600 }));
+  translateWriteErrors(() => writeFileSync(file, newKey, { mode: 0o600 }));
   return newKey;
 }
 
@@ -137,8 +137,8 @@ export function readAllocations(stateDirectory: string, options: LoadOptions): r
     loadStoredFile(path, allocationsFormat, { ...options, unreadablePathPrefix: unreadablePath }) ?? []
   ).map(({ key, name, lines, slots, weights }) => ({
     key,
-    // The file does not store the pool, which identifies the backend's group of servers and is the first line of the
-    // key.
+    // `pool` identifies the backend's group of servers. The file does not store it, because it is the first line of
+    // the key.
     pool: key?.split('\n', 1)[0],
     name,
     lines,
@@ -167,7 +167,7 @@ export function writeFiles(
     certificates,
     caCertificates,
     sessionKeys,
-    entries,
+    routeMapEntries,
     allocations,
     description,
   }: SwitchFiles,
@@ -184,7 +184,7 @@ export function writeFiles(
     ]),
     ...(configuration.includes(luaScriptSuffix) && { [configurationFile + luaScriptSuffix]: luaScript }),
     [configurationFile]: configuration,
-    [mapFile]: entries
+    [mapFile]: routeMapEntries
       .map(([key, value]) => `${key} ${value}\n`)
       .toSorted()
       .join(''),
@@ -204,7 +204,7 @@ export function writeFiles(
   // The files alternate between the folders `a` and `b`, and `current` is a symlink to one of them.
   const next = readSymlink(current) === 'a' ? 'b' : 'a';
   const folder = join(switchFolderOf(stateDirectory), next);
-  withWriteErrors(() => {
+  translateWriteErrors(() => {
     writeFolder(folder, Object.entries(files));
     check(join(folder, configurationFile));
     // A backup that follows symlinks restores this as a directory, which a symlink cannot replace.
@@ -240,7 +240,7 @@ export function replaceSymlink(path: string, target: string): void {
  * Runs a write to the state directory.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE in place of the system error of a full or broken disk
  */
-export function withWriteErrors<Result>(write: () => Result): Result {
+export function translateWriteErrors<Result>(write: () => Result): Result {
   try {
     return write();
   } catch (cause) {

@@ -3,7 +3,7 @@ import { existsSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LvsError } from '#base';
 import { Daemon, findDaemonProgram } from '#runtime';
-import { withWriteErrors, readSymlink, replaceSymlink } from './files.ts';
+import { translateWriteErrors, readSymlink, replaceSymlink } from './files.ts';
 import { sendCommand } from './command-socket.ts';
 import { findProcesses } from './processes.ts';
 
@@ -11,7 +11,7 @@ import { findProcesses } from './processes.ts';
 const checkTimeoutMs = 60_000;
 
 /** An exit of the master. Every exit counts, also one after `stop` or `kill`, except one after `finish`. */
-export interface Exit {
+export interface MasterExit {
   readonly pid: number;
   /** The last alerts in HAProxy's log, or the signal, as far as they are known. */
   readonly cause: string;
@@ -31,7 +31,7 @@ export class HaproxyProcess {
   readonly #daemon: Daemon;
   /** The master, if this process has started it. */
   #child: ChildProcess | undefined;
-  #exit: Exit | undefined;
+  #exit: MasterExit | undefined;
   /** The pid of the last master whose exit has been recorded. */
   #exitedPid: number | undefined;
   /** The last known pid of the master. The pid file can be lost, and on a full disk it stays empty. */
@@ -96,7 +96,7 @@ export class HaproxyProcess {
   }
 
   /** Returns each exit of the master once, unless `finish` has caused it. */
-  takeExit(): Exit | undefined {
+  takeExit(): MasterExit | undefined {
     this.#noteExit();
     const exit = this.#exit;
     this.#exit = undefined;
@@ -118,7 +118,7 @@ export class HaproxyProcess {
     // The cause of an earlier exit is read first, because starting empties the log.
     this.#noteExit();
     const args = ['-W', '-S', `${this.masterSocket},mode,600`, '-p', this.#daemon.pidFile, '-f', this.#file];
-    const child = withWriteErrors(() => {
+    const child = translateWriteErrors(() => {
       rmSync(this.#finishingMarker, { force: true });
       return this.#daemon.start(findHaproxy(), args);
     });
@@ -138,7 +138,7 @@ export class HaproxyProcess {
   /** A new worker takes over the listeners. The old one exits when its last client has left. */
   reload(): void {
     // The log is emptied first. Each reload logs a line for each backend, which would otherwise fill the disk.
-    if (existsSync(this.#daemon.logFile)) withWriteErrors(() => truncateSync(this.#daemon.logFile));
+    if (existsSync(this.#daemon.logFile)) translateWriteErrors(() => truncateSync(this.#daemon.logFile));
     this.#daemon.signal(this.pid, 'SIGUSR2');
   }
 
@@ -167,7 +167,7 @@ export class HaproxyProcess {
   }
 
   /** Whether HAProxy is finishing its last requests. A reload would cancel that shutdown. */
-  get isFinishing(): boolean {
+  get isShuttingDown(): boolean {
     const markedPid = readSymlink(this.#finishingMarker);
     return markedPid !== undefined && Number(markedPid) === this.pid;
   }
@@ -179,7 +179,7 @@ export class HaproxyProcess {
   restorePidFile(): void {
     const pid = this.pid;
     if (pid !== undefined && pid !== this.#daemon.pid)
-      withWriteErrors(() => writeFileSync(this.#daemon.pidFile, `${pid}\n`));
+      translateWriteErrors(() => writeFileSync(this.#daemon.pidFile, `${pid}\n`));
   }
 
   /** The last alert or line that HAProxy has logged, for error messages. */

@@ -13,8 +13,8 @@ import {
   configurationFile,
   currentFolder,
   switchFolderOf,
-  withWriteErrors,
-  maxItemsToSaveFirst,
+  translateWriteErrors,
+  maxItemsToSaveImmediately,
   readBinds,
   readAllocations,
   readHandOverKey,
@@ -65,8 +65,8 @@ const loadTimeoutMs = 30_000;
 /** The time that a request may take from choosing a backend to connecting to its server. */
 const removalDelayMs = 50;
 /**
- * How long an old worker may still hand a connection over to another frontend's socket: it waits 5 s for a ClientHello,
- * and the reload itself may be slow.
+ * One frontend of HAProxy can hand a connection over to another through a Unix socket. This is how long an old worker
+ * may still do so: it waits 5 s for a ClientHello, and the reload itself may be slow.
  */
 const handOverMs = 5000 + loadTimeoutMs;
 
@@ -112,7 +112,7 @@ export class HaproxyReconciler {
    */
   #socketPathPrefix = '';
   /** When HAProxy was last known to hand connections over to each socket. */
-  readonly #handedOverMs = new Map<string, number>();
+  readonly #lastHandOverMsBySocket = new Map<string, number>();
 
   constructor(options: HaproxyReconcilerOptions) {
     const { stateDirectory, settings } = options;
@@ -120,7 +120,7 @@ export class HaproxyReconciler {
     mkdirSync(switchFolderOf(stateDirectory), { recursive: true, mode: 0o700 });
     this.#socketFolder = settings.uid === undefined ? switchFolderOf(stateDirectory) : sharedSocketFolder;
     this.#files = new StateFiles(stateDirectory);
-    this.#needsReload = this.#files.isBehind;
+    this.#needsReload = this.#files.hasUnsavedChanges;
     this.#handOverKey = readHandOverKey(stateDirectory);
     this.#haproxy = new HaproxyProcess(
       switchFolderOf(stateDirectory),
@@ -136,7 +136,7 @@ export class HaproxyReconciler {
    */
   async ensure(desired: DesiredSwitchState, skipsQuery = false): Promise<SwitchChange> {
     const { settings, clock, reloadPauseMs = 3000 } = this.#options;
-    if (this.#haproxy.isFinishing) return 'Later';
+    if (this.#haproxy.isShuttingDown) return 'Later';
     const processSettings = {
       ...settings,
       socket: this.#haproxy.socket,
@@ -170,20 +170,22 @@ export class HaproxyReconciler {
     // A process that starts from now on reads the files that are written below.
     this.#liveState = undefined;
     if (!isCurrent)
-      return this.#load(desired, options, runningWorker).catch(async (error: unknown) => {
+      return this.#startOrReload(desired, options, runningWorker).catch(async (error: unknown) => {
         // The old worker goes on, and must not keep sending requests to servers that have gone.
         this.#liveState = before;
         await this.ensureServers(desired);
         throw error;
       });
-    const canWait =
+    const canWriteLater =
       live !== undefined && isLargeState(desired) && desired.certificates === this.#certificates;
-    const isWritten = canWait ? this.#writeLater(desired, options) : this.#write(desired, options);
+    const haveFilesChanged = canWriteLater
+      ? this.#writeLater(desired, options)
+      : this.#write(desired, options);
     this.#haproxy.restorePidFile();
     const isChanged = await this.#sendChanges(desired, live);
-    if (!canWait) this.#files.setBehind(false);
+    if (!canWriteLater) this.#files.setUnsavedChanges(false);
     this.#liveState = { ...desired, worker: runningWorker.id };
-    return isWritten || isChanged ? 'Live' : 'Nothing';
+    return haveFilesChanged || isChanged ? 'Live' : 'Nothing';
   }
 
   /**
@@ -194,10 +196,10 @@ export class HaproxyReconciler {
   #listRecentSockets(isReload: boolean): ReadonlySet<string> {
     const nowMs = this.#options.clock.monotonicMs();
     for (const { socket } of this.#written?.configuration.listeners ?? [])
-      if (socket !== undefined) this.#handedOverMs.set(socket, nowMs);
-    for (const [socket, lastMs] of this.#handedOverMs)
-      if (isReload && nowMs - lastMs > handOverMs) this.#handedOverMs.delete(socket);
-    return new Set(this.#handedOverMs.keys());
+      if (socket !== undefined) this.#lastHandOverMsBySocket.set(socket, nowMs);
+    for (const [socket, lastMs] of this.#lastHandOverMsBySocket)
+      if (isReload && nowMs - lastMs > handOverMs) this.#lastHandOverMsBySocket.delete(socket);
+    return new Set(this.#lastHandOverMsBySocket.keys());
   }
 
   /**
@@ -239,7 +241,7 @@ export class HaproxyReconciler {
     try {
       this.#write(unsaved.desired, unsaved.options);
       if (live === undefined || live.worker !== (await this.#haproxy.findWorker())?.id) return false;
-      this.#files.setBehind(false);
+      this.#files.setUnsavedChanges(false);
     } catch (error) {
       if (!isLvsError(error, 'LVS_SWITCH_UNAVAILABLE')) throw error;
       return false;
@@ -256,7 +258,7 @@ export class HaproxyReconciler {
   }
 
   #writeLater(desired: DesiredSwitchState, options: FileOptions): false {
-    this.#files.setBehind(true);
+    this.#files.setUnsavedChanges(true);
     const dueMs = this.#unsaved?.dueMs ?? this.#options.clock.monotonicMs() + saveDelayMs;
     this.#written = desired;
     this.#unsaved = { desired, options, dueMs };
@@ -264,11 +266,11 @@ export class HaproxyReconciler {
   }
 
   #makeSocketFolder(): void {
-    withWriteErrors(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
+    translateWriteErrors(() => mkdirSync(this.#socketFolder, { recursive: true, mode: 0o711 }));
   }
 
   /** Starts or reloads HAProxy with new files. */
-  async #load(
+  async #startOrReload(
     desired: DesiredSwitchState,
     options: FileOptions,
     oldWorker: RunningWorker | undefined,
@@ -290,7 +292,7 @@ export class HaproxyReconciler {
     this.#certificates = desired.certificates;
     this.#sessionKeys = formatSessionKeys(desired.sessionKeys, desired.configuration.listeners);
     this.#needsReload = false;
-    this.#files.setBehind(false);
+    this.#files.setUnsavedChanges(false);
     this.#liveState = { ...desired, worker: id };
     return isStart ? 'Start' : 'Reload';
   }
@@ -345,7 +347,7 @@ export class HaproxyReconciler {
   }
 
   /** Kills workers that have outlived their master, and gives the kernel a moment to free their ports. */
-  async killLeftovers(): Promise<void> {
+  async killOrphanedWorkers(): Promise<void> {
     if (this.#haproxy.kill() > 0) await pause(this.#options.timers, 200);
   }
 
@@ -442,7 +444,7 @@ export class HaproxyReconciler {
       this.#haproxy.endWorker(pid);
     }
     // The shutdown may have begun meanwhile, and a reload would cancel it.
-    if (!this.#haproxy.isFinishing) this.#haproxy.reload();
+    if (!this.#haproxy.isShuttingDown) this.#haproxy.reload();
   }
 
   async #waitFor(isWanted: (worker: RunningWorker) => boolean): Promise<RunningWorker> {
@@ -463,7 +465,7 @@ export class HaproxyReconciler {
 
 /** Whether a state is so large that its files are written after HAProxy has the change. */
 export function isLargeState({ rows, allocations }: DesiredSwitchState): boolean {
-  return rows.length + allocations.length > maxItemsToSaveFirst;
+  return rows.length + allocations.length > maxItemsToSaveImmediately;
 }
 
 /**

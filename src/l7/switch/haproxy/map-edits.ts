@@ -3,7 +3,7 @@
  * the change.
  */
 import { diffLists } from '#base';
-import { listEntries, type Entries, type MapRow } from '../configuration/route-map.ts';
+import { listEntries, type MapEntries, type MapRow } from '../configuration/route-map.ts';
 
 export interface MapEdit {
   readonly verb: 'add' | 'set' | 'del';
@@ -13,7 +13,10 @@ export interface MapEdit {
 
 type Rows = readonly Pick<MapRow<unknown>, 'entries'>[];
 
-/** What the keys of each kind of entry begin with; route-map.ts has their format. */
+/**
+ * The prefix of the key for each kind of entry; route-map.ts has their format. A `continuation` holds the rest of a
+ * value that is too long for one entry. A `split` chooses among several backends by weight.
+ */
 const prefixes = { host: 'h/', listener: 'l/', path: 'p/', continuation: 'm/', split: 'w/' } as const;
 type Kind = keyof typeof prefixes;
 
@@ -45,14 +48,14 @@ export function planMapEdits(before: Rows, after: Rows): readonly MapEdit[] | un
     searches.length <= maxSearches &&
     edits.length <= maxEdits &&
     searches.every(({ key, value }) => plainWord.test(key + value)) &&
-    // Some changes must be atomic, and so need a new map: those of a decision that spans several entries, and of the
-    // listener that owns a host.
+    // Two kinds of change must be atomic, and so need a new map: the change of a value that spans several entries, and
+    // the move of a host to another listener.
     edits.every(({ verb, key }) => !isKind(key, 'continuation') && (verb !== 'set' || isKind(key, 'path')));
   if (!isPossible) return undefined;
   const select = (verb: MapEdit['verb'], ...kinds: readonly Kind[]) =>
     edits
       .filter((edit) => edit.verb === verb && kinds.some((kind) => isKind(edit.key, kind)))
-      .toSorted((a, b) => (rankOf(b.key) - rankOf(a.key)) * (verb === 'add' ? 1 : -1));
+      .toSorted((a, b) => (specificityOf(b.key) - specificityOf(a.key)) * (verb === 'add' ? 1 : -1));
   const [newHosts, goneHosts] = [select('add', 'host'), select('del', 'host')];
   const [newPaths, gonePaths] = [select('add', 'path'), select('del', 'path')];
   const changedHosts = new Set([...newHosts, ...goneHosts].map(hostKeyOf));
@@ -73,7 +76,7 @@ export function planMapEdits(before: Rows, after: Rows): readonly MapEdit[] | un
   ];
 }
 
-function compareEntries(before: Entries, after: Entries): readonly MapEdit[] {
+function compareEntries(before: MapEntries, after: MapEntries): readonly MapEdit[] {
   const old = new Map(before);
   const edits: MapEdit[] = [];
   for (const [key, value] of after) {
@@ -85,7 +88,7 @@ function compareEntries(before: Entries, after: Entries): readonly MapEdit[] {
 }
 
 /** Of two keys that match a request, the longer one is more specific, but a name beats a wildcard of any length. */
-function rankOf(key: string): number {
+function specificityOf(key: string): number {
   return isKind(key, 'host') && !key.includes('*') ? Number.MAX_SAFE_INTEGER : key.length;
 }
 

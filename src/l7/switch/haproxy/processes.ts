@@ -21,7 +21,10 @@ export function findProcesses(pidFile: string): readonly number[] {
     .filter((pid) => !isInContainer(pid));
 }
 
-/** A process in a PID namespace below ours has several pids. The same path in its arguments names another file. */
+/**
+ * A process in a PID namespace below ours has several pids. If its arguments have the path of our pid file, that path
+ * names another file, in its container.
+ */
 function isInContainer(pid: number): boolean {
   return /^NSpid:\t\d+\t/m.test(readText(`/proc/${pid}/status`) ?? '');
 }

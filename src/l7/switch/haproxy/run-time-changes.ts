@@ -1,6 +1,6 @@
 import { LvsError, tryParseNumber } from '#base';
 import type { BackendSection } from '../configuration/configuration.ts';
-import type { Entries } from '../configuration/route-map.ts';
+import type { MapEntries } from '../configuration/route-map.ts';
 import { mapFile } from '../configuration/routing-rules.ts';
 import { sendCommand } from './command-socket.ts';
 import type { MapEdit } from './map-edits.ts';
@@ -13,7 +13,7 @@ export const maxPayloadBytes = 12_000;
  * HAProxy may have dropped some.
  * @throws LvsError LVS_SWITCH_UNAVAILABLE
  */
-export async function replaceMap(socket: string, entries: Entries): Promise<void> {
+export async function replaceMap(socket: string, entries: MapEntries): Promise<void> {
   const prepared = await sendCommand(socket, `prepare map ${mapFile}`);
   const version = /New version created: (\d+)/.exec(prepared)?.[1];
   if (version === undefined) throw commandError('prepare map', prepared);
@@ -29,7 +29,7 @@ export async function replaceMap(socket: string, entries: Entries): Promise<void
 }
 
 /** Whether the map has these entries and no others. */
-export async function hasEntries(socket: string, entries: Entries): Promise<boolean> {
+export async function hasEntries(socket: string, entries: MapEntries): Promise<boolean> {
   const mapListing = await sendCommand(socket, `show map ${mapFile}`);
   // Each line begins with an address in memory.
   const found = new Set(mapListing.split('\n').map((line) => line.slice(line.indexOf(' ') + 1)));
@@ -149,13 +149,13 @@ export async function readServers(socket: string): Promise<ServerInSlot> {
   const found = new Map(
     state.split('\n').flatMap((line) => {
       const columns = line.split(' ');
-      const [, backend, , slot, address = '', operation, admin, weight] = columns;
+      const [, backend, , slot, address = '', operationalState, adminFlags, weight] = columns;
       // Operational state 0 means stopped.
-      if (columns.length < 19 || operation === '0') return [];
+      if (columns.length < 19 || operationalState === '0') return [];
       const host = address.includes(':') ? `[${address}]` : address;
       // Flag 8 means that another program has set `state drain`. The whole slot is then set again, as for a wrong
       // server.
-      const server = (Number(admin) & 8) === 0 ? `${host}:${columns[18]}` : '';
+      const server = (Number(adminFlags) & 8) === 0 ? `${host}:${columns[18]}` : '';
       return [[`${backend}/${slot}`, { server, weight: tryParseNumber(weight) ?? -1 }]];
     }),
   );

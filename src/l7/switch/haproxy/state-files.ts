@@ -9,7 +9,7 @@ import { listEntries } from '../configuration/route-map.ts';
 import { describeRoutes } from '../desired/describe-routes.ts';
 import type { DesiredSwitchState } from '../desired/desired-state.ts';
 import { exceedsCommandSize } from './certificates.ts';
-import { switchFolderOf, withWriteErrors, writeFiles } from './files.ts';
+import { switchFolderOf, translateWriteErrors, writeFiles } from './files.ts';
 import { formatSessionKeys } from './session-keys.ts';
 
 /** How a desired state becomes HAProxy's files. */
@@ -26,29 +26,29 @@ export class StateFiles {
   readonly #stateDirectory: string;
   /** This file exists while HAProxy may have changes that the other files lack. */
   readonly #unsavedFile: string;
-  #isBehind: boolean;
+  #hasUnsavedChanges: boolean;
   #lastHashed: { readonly desired: DesiredSwitchState; readonly configurationHash: string } | undefined;
 
   constructor(stateDirectory: string) {
     this.#stateDirectory = stateDirectory;
     this.#unsavedFile = join(switchFolderOf(stateDirectory), 'unsaved');
-    this.#isBehind = existsSync(this.#unsavedFile);
+    this.#hasUnsavedChanges = existsSync(this.#unsavedFile);
   }
 
   /** Whether the files may lack changes that the running HAProxy has. */
-  get isBehind(): boolean {
-    return this.#isBehind;
+  get hasUnsavedChanges(): boolean {
+    return this.#hasUnsavedChanges;
   }
 
   /** @throws LvsError LVS_SWITCH_UNAVAILABLE */
-  setBehind(isBehind: boolean): void {
-    if (isBehind === this.#isBehind) return;
-    withWriteErrors(() =>
+  setUnsavedChanges(isBehind: boolean): void {
+    if (isBehind === this.#hasUnsavedChanges) return;
+    translateWriteErrors(() =>
       isBehind
         ? writeFileSync(this.#unsavedFile, '', { mode: 0o600 })
         : rmSync(this.#unsavedFile, { force: true }),
     );
-    this.#isBehind = isBehind;
+    this.#hasUnsavedChanges = isBehind;
   }
 
   /**
@@ -59,7 +59,7 @@ export class StateFiles {
   configurationHashOf(desired: DesiredSwitchState, settings: ProcessSettings): string {
     const last = this.#lastHashed;
     const configurationHash =
-      last !== undefined && hasSameShape(last.desired, desired)
+      last !== undefined && hasSameHashInputs(last.desired, desired)
         ? last.configurationHash
         : hashConfiguration(desired, settings);
     this.#lastHashed = { desired, configurationHash };
@@ -80,7 +80,7 @@ export class StateFiles {
       configuration: formatConfiguration(configuration, settings, configurationHash),
       certificateLists: formatCertificateLists(configuration.listeners),
       sessionKeys: formatSessionKeys(desired.sessionKeys, configuration.listeners),
-      entries: listEntries(desired.rows),
+      routeMapEntries: listEntries(desired.rows),
       description: describeRoutes(desired),
     };
     return writeFiles(this.#stateDirectory, files, check);
@@ -103,7 +103,7 @@ function hashConfiguration(
 }
 
 /** Whether two states certainly have the same hash. */
-function hasSameShape(a: DesiredSwitchState, b: DesiredSwitchState): boolean {
+function hasSameHashInputs(a: DesiredSwitchState, b: DesiredSwitchState): boolean {
   return (
     isSameList(a.configuration.listeners, b.configuration.listeners) &&
     a.configuration.conditionLists === b.configuration.conditionLists &&

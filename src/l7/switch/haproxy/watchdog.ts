@@ -9,7 +9,7 @@ export interface WatchdogOptions {
   readonly haproxy: HaproxyProcess;
   readonly timers: Timers;
   readonly logger: Logger;
-  /** Called when the master or `isResponding` has changed. */
+  /** Called when the pid of HAProxy's master process or `isResponding` has changed. */
   readonly onChange: () => void;
 }
 
@@ -29,7 +29,7 @@ export class Watchdog {
   readonly #workerProbe: Probe;
   #master: number | undefined;
   #workers: readonly Worker[] = [];
-  /** For each process that does not respond, at how many ticks it was also not runnable. */
+  /** For each process that does not respond, by pid: the number of ticks at which it was also not runnable. */
   #idleTicks: ReadonlyMap<number, number> = new Map();
   #ticksWithoutResponse = 0;
   /** The last exit that was logged, until HAProxy responds again. A crash loop would log it every second. */
@@ -68,16 +68,16 @@ export class Watchdog {
   #tick(): void {
     const { haproxy, onChange } = this.#options;
     const { pid } = haproxy;
-    const [wasResponding, isNew] = [this.isResponding, pid !== this.#master];
+    const [wasResponding, isNewMaster] = [this.isResponding, pid !== this.#master];
     this.#master = pid;
     this.failure = undefined;
     this.logExit();
     // An HAProxy that is shutting down gracefully has closed its sockets, so it is not probed.
-    const isWatched = pid !== undefined && !haproxy.isFinishing;
-    if (isWatched && !isNew) this.#checkProcess(pid);
+    const isWatched = pid !== undefined && !haproxy.isShuttingDown;
+    if (isWatched && !isNewMaster) this.#checkProcess(pid);
     else [this.#ticksWithoutResponse, this.#idleTicks, this.#workers] = [0, new Map(), []];
     if (isWatched) for (const probe of [this.#masterProbe, this.#workerProbe]) probe.send();
-    if (isNew || wasResponding !== this.isResponding) onChange();
+    if (isNewMaster || wasResponding !== this.isResponding) onChange();
   }
 
   #checkProcess(master: number): void {

@@ -5,7 +5,13 @@
 import { compilePattern } from '#api';
 import { matchingHostPatterns, normalizePath } from '#gateway/pure';
 import type { Condition, ValueMatch } from './route-match.ts';
-import { describePathKey, exactKeyOf, coveringKeys, type Decision, type HostTable } from './route-table.ts';
+import {
+  describePathKey,
+  exactKeyOf,
+  coveringKeys,
+  type RoutingDecision,
+  type HostTable,
+} from './route-table.ts';
 
 /** A request to explain. Each character of its texts stands for one byte, because HAProxy compares bytes. */
 export interface SampleRequest {
@@ -30,12 +36,13 @@ export function findTable<Outcome>(
 export interface FoundDecision<Outcome> {
   /** The path in the table, which ends with `/…` if it is a prefix. */
   readonly path: string;
-  readonly decision: Decision<Outcome>;
+  readonly decision: RoutingDecision<Outcome>;
 }
 
 /**
- * Returns the decision for a path. For Ingresses, that follows nginx's ranks, and `byLength` may hold a second one that
- * follows the longest match.
+ * Returns the decision for a path. For Ingresses, the decision follows the order in which nginx ranks its locations.
+ * `byLength` may then hold a second decision, which follows the longest match. The second wins if only its outcome is
+ * protected, for example by a login.
  */
 export function findDecision<Outcome>(
   { paths }: HostTable<Outcome>,
@@ -93,8 +100,8 @@ export function findUnmetTests(condition: Condition, request: SampleRequest): Re
       (test) => !isMatch(test, firstValueOf(test.name, request.query)),
     ),
     cookie: cookies.includes(condition.cookie) ? undefined : condition.cookie,
-    // A condition that `isDrawn` matches at random, so it counts as unmet.
-    isDrawn: condition.isDrawn,
+    // With `isRandomShare`, a condition matches only one request in 100, at random. So it counts as unmet here.
+    isRandomShare: condition.isRandomShare,
   };
 }
 

@@ -14,16 +14,16 @@ export interface RouteMatch<Outcome> {
   /** Only requests with this cookie match. */
   readonly cookie?: string | undefined;
   /**
-   * A further condition, for a canary Ingress: headers, or a random share of the requests (`isDrawn`). Like the cookie,
+   * A further condition, for a canary Ingress: headers, or a random share of the requests (`isRandomShare`). Like the cookie,
    * it does not change the precedence of the match.
    */
-  readonly variant?: Pick<Condition, 'headers' | 'isDrawn'>;
+  readonly variant?: Pick<Condition, 'headers' | 'isRandomShare'>;
   /** Whether the match belongs to a GRPCRoute. */
   readonly isGrpc?: boolean;
   /**
    * Whether its route matches every request for this hostname, so that the paths of wildcard hosts are not inherited.
    */
-  readonly hidesWider?: boolean;
+  readonly hidesWildcardHosts?: boolean;
   /**
    * Set if the match is not inherited by narrower hostnames. Ingresses set it, because a wildcard of theirs would
    * otherwise serve the hosts of other namespaces.
@@ -50,7 +50,7 @@ export interface Condition {
   /** Whether the request must have the content type of gRPC. */
   readonly isGrpc?: boolean;
   /** Set if only one request in 100 (`partsPerSplit`) matches, at random. */
-  readonly isDrawn?: true | undefined;
+  readonly isRandomShare?: true | undefined;
 }
 
 export type ValueMatch = HeaderTest;
@@ -65,8 +65,8 @@ export function conditionOf({ path, call, method, headers, queryParams }: HttpRo
     grpcService: call?.service,
     grpcMethod: call?.method,
     method,
-    headers: firstOfEach(headers.map((header) => ({ ...header, name: header.name.toLowerCase() }))),
-    queryParams: firstOfEach(queryParams),
+    headers: keepFirstPerName(headers.map((header) => ({ ...header, name: header.name.toLowerCase() }))),
+    queryParams: keepFirstPerName(queryParams),
   };
 }
 
@@ -75,7 +75,7 @@ export function isAlwaysTrue({ headers, queryParams, isGrpc, ...others }: Condit
   return !hasLists && isGrpc !== true && Object.values(others).every((test) => test === undefined);
 }
 
-function firstOfEach(list: readonly ValueMatch[]): readonly ValueMatch[] {
+function keepFirstPerName(list: readonly ValueMatch[]): readonly ValueMatch[] {
   return list.filter(({ name }, index) => list.findIndex((other) => other.name === name) === index);
 }
 
@@ -119,7 +119,7 @@ export function compareMatches(a: RouteMatch<unknown>, b: RouteMatch<unknown>): 
     Number(b.match.method !== undefined) - Number(a.match.method !== undefined) ||
     conditionOf(b.match).headers.length - conditionOf(a.match).headers.length ||
     conditionOf(b.match).queryParams.length - conditionOf(a.match).queryParams.length ||
-    compareText(ageOf(a.route), ageOf(b.route)) ||
+    compareText(ageSortKeyOf(a.route), ageSortKeyOf(b.route)) ||
     // One chart may create a route and an Ingress of the same name in the same second. The route wins; only Ingresses
     // set `isForOwnHost`.
     Number(a.isForOwnHost === true) - Number(b.isForOwnHost === true) ||
@@ -155,7 +155,7 @@ function hostRank(host: string): number {
 }
 
 /** The sort key that puts the oldest route first, and then orders by name. Routes from files may have no timestamp. */
-function ageOf({ metadata }: Pick<HttpRouteResource, 'metadata'>): string {
+function ageSortKeyOf({ metadata }: Pick<HttpRouteResource, 'metadata'>): string {
   const { creationTimestamp = 'never', namespace, name } = metadata;
   return `${creationTimestamp} ${namespace}/${name}`;
 }

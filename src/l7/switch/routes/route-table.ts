@@ -10,7 +10,7 @@ import {
 } from './route-match.ts';
 
 /** How the requests for one host and path are routed. */
-export interface Decision<Outcome> {
+export interface RoutingDecision<Outcome> {
   /** The conditions in order. The first one that matches wins. */
   readonly conditional: readonly { readonly condition: Condition; readonly outcome: Outcome }[];
   /** The outcome if no condition matches, or undefined if no route matches then. */
@@ -18,17 +18,17 @@ export interface Decision<Outcome> {
   /** Set if the path is looked up again in lower case. The decision found there wins if it ignores case too. */
   readonly ignoresCase?: true;
   /**
-   * A second decision, which orders the matches by length and is case-sensitive. The main one follows the ranks of
-   * nginx for Ingresses, which may give a request to an unprotected path although its longest match is protected (by a
-   * login, for example). This one wins if its outcome is protected and that of the main one is not.
+   * A second decision, which orders the matches by length and is case-sensitive. The main decision orders the matches
+   * of Ingresses as nginx does. That may give a request to an unprotected path, although its longest match is
+   * protected, for example by a login. So this decision wins if its outcome is protected and the main outcome is not.
    */
-  readonly byLength?: Decision<Outcome>;
+  readonly byLength?: RoutingDecision<Outcome>;
 }
 
 /** The decisions of one host name, by `pathKeyOf`. */
 export interface HostTable<Outcome> {
   readonly host: string;
-  readonly paths: ReadonlyMap<string, Decision<Outcome>>;
+  readonly paths: ReadonlyMap<string, RoutingDecision<Outcome>>;
 }
 
 /** A change of a table. */
@@ -85,9 +85,15 @@ const maxPathsToCompare = 64;
  */
 export class RouteTable<Outcome> {
   readonly #hosts = new Map<string, Map<string, readonly RouteMatch<Outcome>[]>>();
-  /** By host, how many of its matches leave requests to wider hosts. A host without any inherits no paths. */
-  readonly #inheriting = new Map<string, number>();
-  /** Whether any match so far is for a text that may end within a segment, which makes more keys possible. */
+  /**
+   * By host, the number of its matches that let other requests fall through to wildcard hosts such as `*.example.com`.
+   * A host without such a match inherits no paths from them.
+   */
+  readonly #inheritingMatchCounts = new Map<string, number>();
+  /**
+   * Whether any match so far has a `start`: a text with which paths begin, and which may end within a segment. More
+   * keys can then cover a path.
+   */
   #hasPartialSegments = false;
 
   /** @returns all hosts and paths that the change can affect */
@@ -113,13 +119,13 @@ export class RouteTable<Outcome> {
         else paths.delete(path);
       }
       changedPaths.set(host, [...byPath.keys()]);
-      let count = this.#inheriting.get(host) ?? 0;
+      let count = this.#inheritingMatchCounts.get(host) ?? 0;
       didInherit.set(host, count > 0);
       for (const match of hostMatches)
-        // A match has `hidesWider` if its route takes every request for the host, so that wildcard hosts get none.
-        if (match.hidesWider !== true) count += removedMatches.has(match) ? -1 : 1;
-      if (count > 0) this.#inheriting.set(host, count);
-      else this.#inheriting.delete(host);
+        // A match has `hidesWildcardHosts` if its route takes every request for the host, so that wildcard hosts get none.
+        if (match.hidesWildcardHosts !== true) count += removedMatches.has(match) ? -1 : 1;
+      if (count > 0) this.#inheritingMatchCounts.set(host, count);
+      else this.#inheritingMatchCounts.delete(host);
     }
     const hasWildcard = [...changedPaths.keys()].some((host) => host.startsWith('*'));
     const edits = [...(hasWildcard ? this.#hosts : changedPaths).keys()].flatMap((host) =>
@@ -134,7 +140,7 @@ export class RouteTable<Outcome> {
     changedPaths: ReadonlyMap<string, readonly string[]>,
     before: { readonly isNew: boolean; readonly didInherit: boolean | undefined },
   ): readonly TableEdit<Outcome>[] {
-    const inherits = this.#inheriting.has(host);
+    const inherits = this.#inheritingMatchCounts.has(host);
     const { isNew, didInherit = inherits } = before;
     const hostChain = inherits || didInherit ? matchingHostPatterns(host) : [host];
     const keys = hostChain.flatMap((name) => changedPaths.get(name) ?? []);
@@ -164,11 +170,11 @@ export class RouteTable<Outcome> {
  * The matches of Ingresses are ordered twice, by nginx's rank and by length, and one with `onlyBy` counts in only that
  * order.
  */
-export function buildDecision<Outcome>(matches: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
+export function buildDecision<Outcome>(matches: readonly RouteMatch<Outcome>[]): RoutingDecision<Outcome> {
   const ranked = orderMatches(matches.filter(({ match }) => match.onlyBy !== 'Length'));
   // If a path has matches only for the order by length, its empty decision by rank must still ignore case. Otherwise it
   // would prevent the lookup in lower case.
-  const byRank = { ...decideInOrder(ranked), ...(ranked.length === 0 && caseOf(matches)) };
+  const byRank = { ...decideInOrder(ranked), ...(ranked.length === 0 && ignoresCaseFieldOf(matches)) };
   if (matches.every(({ match }) => match.rank === undefined)) return byRank;
   const lengthOrdered = matches.filter(({ match }) => match.onlyBy !== 'Rank').toSorted(compareMatches);
   const { conditional, otherwise } = decideInOrder(lengthOrdered);
@@ -180,11 +186,14 @@ export function buildDecision<Outcome>(matches: readonly RouteMatch<Outcome>[]):
   return hasProtectedRule && mayDiffer ? { ...byRank, byLength } : byRank;
 }
 
-export function listOutcomes<Outcome>({ conditional, otherwise }: Decision<Outcome>): readonly Outcome[] {
+export function listOutcomes<Outcome>({
+  conditional,
+  otherwise,
+}: RoutingDecision<Outcome>): readonly Outcome[] {
   return [...conditional.map(({ outcome }) => outcome), ...(otherwise === undefined ? [] : [otherwise])];
 }
 
-function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decision<Outcome> {
+function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): RoutingDecision<Outcome> {
   const conditional: { condition: Condition; outcome: Outcome }[] = [];
   // Where both kinds of route match, a GRPCRoute leaves all but gRPC calls to the HTTPRoutes.
   const hasHttp = ordered.some(({ isGrpc }) => isGrpc !== true);
@@ -195,17 +204,19 @@ function decideInOrder<Outcome>(ordered: readonly RouteMatch<Outcome>[]): Decisi
       ? { ...baseCondition, ...variant, headers: [...baseCondition.headers, ...variant.headers] }
       : baseCondition;
     if (isAlwaysTrue(condition))
-      return { conditional, otherwise: outcome, ...caseOf(ordered.slice(0, index + 1)) };
+      return { conditional, otherwise: outcome, ...ignoresCaseFieldOf(ordered.slice(0, index + 1)) };
     conditional.push({ condition, outcome });
   }
-  return { conditional, otherwise: undefined, ...caseOf(ordered) };
+  return { conditional, otherwise: undefined, ...ignoresCaseFieldOf(ordered) };
 }
 
 /**
  * A decision ignores case if one of its matches does, and no case-sensitive match has an upper-case letter. The lookup
  * in lower case would miss such a match, as with the `/Admin` of an HTTPRoute.
  */
-function caseOf(matches: readonly RouteMatch<unknown>[]): Pick<Decision<unknown>, 'ignoresCase'> {
+function ignoresCaseFieldOf(
+  matches: readonly RouteMatch<unknown>[],
+): Pick<RoutingDecision<unknown>, 'ignoresCase'> {
   const isCaseless = ({ match }: RouteMatch<unknown>): boolean => match.ignoresCase === true;
   return matches.some(isCaseless) &&
     matches.every((match) => isCaseless(match) || !/[A-Z]/.test(pathKeyOf(match)))

@@ -11,11 +11,11 @@ export class Tally<Value> {
   /** The keys that were counted since the last `commit`, and whether each had a value then. */
   #touched = new Map<string, boolean>();
 
-  count(key: string, value: Value, step: UseDelta): void {
+  count(key: string, value: Value, delta: UseDelta): void {
     const before = this.#counts.get(key) ?? 0;
     if (!this.#touched.has(key)) this.#touched.set(key, before > 0);
-    this.#counts.set(key, before + step);
-    if (step > 0) this.#values.set(key, value);
+    this.#counts.set(key, before + delta);
+    if (delta > 0) this.#values.set(key, value);
   }
 
   /**

@@ -53,7 +53,7 @@ it('roles without ListenerSets serve routes, and a tenant learns why its DNS nam
   await time.until('the status of the route says why', async () => {
     if (source.version() === undefined) return false;
     source.compute(facts);
-    source.reportRejected(facts.rejectedCertificates);
+    source.reportRejectedCertificates(facts.rejectedCertificates);
     return /nas.example.org resolves to an address/.test(
       JSON.stringify(await rig.read(httpRouteType, 'nas')),
     );

@@ -119,7 +119,7 @@ onEveryServer(
         await objects.get(gatewayType, 'site');
         source.version();
         if (follow()) seen.followed++;
-        if (last.serving.size > 0) seen.withServers++;
+        if (last.servingDrainTimeouts.size > 0) seen.withServers++;
         const heavy = [...written].filter(([, conditions]) => conditions === 60);
         if (heavy.length > 2) seen.withExcess++;
         if (index % 2 === 0) continue;

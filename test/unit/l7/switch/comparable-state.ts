@@ -4,7 +4,7 @@ import type { DesiredSwitchState } from '../../../../src/l7/switch/desired/desir
 
 /** A desired state without what depends on the order of work: the numbers of new backends, and the order of lists. */
 export function comparable(desired: DesiredSwitchState) {
-  const { allocations, configuration, rows, checks, pools, rejections, ...others } = desired;
+  const { allocations, configuration, rows, checks, weightedPools, rejections, ...others } = desired;
   const named = (value: string) =>
     value.replaceAll(/(?<=(?:^|[|:])u?)b(\d+)/g, (_, number) => `<${allocations[number - 1]?.key}>`);
   const entries = listEntries(rows);
@@ -23,7 +23,7 @@ export function comparable(desired: DesiredSwitchState) {
     description: describeRoutes(desired),
     // The beginning matters only while a check is new.
     checks: new Map(checks.map((check) => [check.id, { ...check, start: undefined }])),
-    pools: new Map(pools.map((pool) => [pool.key, pool])),
+    weightedPools: new Map(weightedPools.map((pool) => [pool.key, pool])),
     rejections: rejections.map((refusal) => JSON.stringify(refusal)).toSorted(),
   };
 }

@@ -23,7 +23,7 @@ it('authorities stay as long as the configuration names them', () => {
         certificateLists: none,
         sessionKeys: none,
         certificates: none,
-        entries: [],
+        routeMapEntries: [],
         allocations: [],
         description: [],
       },
@@ -68,7 +68,7 @@ it('a state directory from a backup that followed links can be written', () => {
     certificateLists: none,
     sessionKeys: none,
     certificates: none,
-    entries: [],
+    routeMapEntries: [],
     description: [],
   };
   writeFiles(folder, { ...files, caCertificates: none, allocations: [], configuration: 'new' }, () => {});

@@ -27,7 +27,7 @@ it('an L7 switch drops a static server whose address a foreign pod takes, and a 
     await followed.close();
     await environment.close();
   });
-  const servers = () => [...(followed.desired?.serving.keys() ?? [])];
+  const servers = () => [...(followed.desired?.servingDrainTimeouts.keys() ?? [])];
   await time.until('the static server is served', () => servers().length === 1);
 
   await foreign.createPod('taker', '10.9.0.1', {});

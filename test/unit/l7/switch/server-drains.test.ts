@@ -31,14 +31,14 @@ function start(): ServerDrains {
 
 function set(drains: ServerDrains, serving: readonly string[], leaving: readonly string[] = []): void {
   const times = (servers: readonly string[]) => new Map(servers.map((server) => [server, 10_000]));
-  drains.setServers({ serving: times(serving), leaving: times(leaving) });
+  drains.setServers({ servingDrainTimeouts: times(serving), leavingDrainTimeouts: times(leaving) });
 }
 
 /** @returns those that have to lose their requests after so much time */
 function overdueAfter(drains: ServerDrains, ms: number): readonly string[] {
   nowMs += ms;
   drains.update();
-  return [...drains.overdue];
+  return [...drains.overdueServers];
 }
 
 it('a server that leaves has the time of its policy, also when the process ends meanwhile', () => {
@@ -51,11 +51,11 @@ it('a server that leaves has the time of its policy, also when the process ends 
   assert.deepEqual(overdueAfter(second, 3900), []);
   const { version } = second;
   assert.deepEqual(overdueAfter(second, 200), ['a']);
-  assert.ok(second.version > version && second.hasLeft('a'));
-  second.markEnded(second.overdue);
+  assert.ok(second.version > version && second.hasDrainTimedOut('a'));
+  second.markEnded(second.overdueServers);
   assert.deepEqual(overdueAfter(second, 1), []);
   set(second, ['b']);
-  assert.equal(second.hasLeft('a'), false, 'it is forgotten');
+  assert.equal(second.hasDrainTimedOut('a'), false, 'it is forgotten');
 });
 
 it('a file that cannot be written ends nothing, and is written later', () => {
@@ -88,7 +88,7 @@ it('a pod has the time until its own end, be it longer or shorter', () => {
   set(drains, []);
   assert.deepEqual(overdueAfter(drains, 1999), []);
   assert.deepEqual(overdueAfter(drains, 1), ['short']);
-  drains.markEnded(drains.overdue);
+  drains.markEnded(drains.overdueServers);
   // The pod is gone, and its deadline stays known.
   deadlines.clear();
   assert.deepEqual(overdueAfter(drains, 57_999), []);
@@ -99,13 +99,13 @@ it('a server with sessions counts as gone for as long as its object says that it
   const drains = start();
   set(drains, ['a']);
   set(drains, [], ['a']);
-  assert.equal(drains.hasLeft('a'), false);
+  assert.equal(drains.hasDrainTimedOut('a'), false);
   assert.deepEqual(overdueAfter(drains, 10_000), ['a']);
-  drains.markEnded(drains.overdue);
+  drains.markEnded(drains.overdueServers);
   set(drains, [], ['a']);
-  assert.ok(drains.hasLeft('a'));
+  assert.ok(drains.hasDrainTimedOut('a'));
   set(drains, ['a']);
-  assert.equal(drains.hasLeft('a'), false);
+  assert.equal(drains.hasDrainTimedOut('a'), false);
 });
 
 it('a clock that is set forward ends no request early', () => {

@@ -41,12 +41,12 @@ function serve(loads: ServerLoads, answerMs: readonly number[]): void {
 describe('weights of servers behind a switch', () => {
   it('follow the requests: a server that answers slowly gets fewer', () => {
     const loads = new ServerLoads([]);
-    loads.setPools({ pools: [poolOf({ type: 'InFlight' })], allocations });
+    loads.setPools({ weightedPools: [poolOf({ type: 'InFlight' })], allocations });
     assert.deepEqual(loads.backendsToCount, [2]);
     serve(loads, [20, 20]);
     assert.deepEqual(weightsOf(loads), [64, 64]);
     const other = new ServerLoads([]);
-    other.setPools({ pools: [poolOf({ type: 'InFlight' })], allocations });
+    other.setPools({ weightedPools: [poolOf({ type: 'InFlight' })], allocations });
     serve(other, [20, 200]);
     const [first = 0, second = 0] = weightsOf(other);
     assert.ok(second < first / 2, `${first} and ${second}`);
@@ -54,26 +54,26 @@ describe('weights of servers behind a switch', () => {
     // The next process goes on with them.
     const weights = { [fast]: first, [slow]: second };
     const next = new ServerLoads(allocations.map((allocation) => ({ ...allocation, weights })));
-    next.setPools({ pools: [poolOf({ type: 'InFlight' })], allocations });
+    next.setPools({ weightedPools: [poolOf({ type: 'InFlight' })], allocations });
     next.update(new Map(), 1000);
     assert.deepEqual(weightsOf(next), [first, second]);
   });
 
   it('follow CPU limits without any count, and never exceed what HAProxy takes', () => {
     const loads = new ServerLoads([]);
-    loads.setPools({ pools: [poolOf({ type: 'CPULimit' }, { [fast]: 1, [slow]: 3 })], allocations });
+    loads.setPools({ weightedPools: [poolOf({ type: 'CPULimit' }, { [fast]: 1, [slow]: 3 })], allocations });
     assert.deepEqual(loads.backendsToCount, []);
     loads.update(new Map(), 1000);
     const [one = 0, three = 0] = weightsOf(loads);
     assert.ok(Math.abs(three / one - 3) < 0.1, `${one} and ${three}`);
     const many = Object.fromEntries(Array.from({ length: 9 }, (_, index) => [`10.8.1.${index}:80`, 1]));
     loads.setPools({
-      pools: [poolOf({ type: 'CPULimit' }, { ...many, [fast]: 1, [slow]: 64 })],
+      weightedPools: [poolOf({ type: 'CPULimit' }, { ...many, [fast]: 1, [slow]: 64 })],
       allocations,
     });
     loads.update(new Map(), 7000);
     assert.deepEqual(weightsOf(loads), [4, 256]);
-    loads.setPools({ pools: [], allocations });
+    loads.setPools({ weightedPools: [], allocations });
     assert.deepEqual(weightsOf(loads), [undefined, undefined]);
   });
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import http2 from 'node:http2';
 import { it } from 'node:test';
-import { ServerProtocols } from '../../../../src/l7/switch/server-protocols.ts';
+import { Http2WebSocketProber } from '../../../../src/l7/switch/server-protocols.ts';
 
 it('learns from one server how a backend takes WebSockets, and keeps that while none responds', async (test) => {
   const listen = async (enableConnectProtocol: boolean) => {
@@ -13,7 +13,7 @@ it('learns from one server how a backend takes WebSockets, and keeps that while 
   };
   const [modern, usual, broken] = await Promise.all([true, false, false].map(listen));
   broken.server.removeAllListeners('connection').on('connection', (socket) => socket.destroy());
-  const protocols = new ServerProtocols({ timers: { after: () => () => {} }, onChange: () => {} });
+  const protocols = new Http2WebSocketProber({ timers: { after: () => () => {} }, onChange: () => {} });
   const answers = [];
   for (const some of [[], [modern], [usual, modern], [], [broken], [usual]]) {
     await protocols.setBackends([{ name: 'app', servers: some.map(({ address }) => address) }]);

@@ -65,6 +65,6 @@ it('a backend that just fits keeps its servers of weight 0, in a namespace over 
   quota.count(small, rule, 1);
   for (let index = 0; index < 600; index++) quota.count({ ...small, key: `${index}`, servers }, rule, 1);
   quota.commit();
-  assert.deepEqual([...quota.limited], [['shop', 32]]);
+  assert.deepEqual([...quota.capsByNamespace], [['shop', 32]]);
   assert.deepEqual(quota.apply(small), small);
 });

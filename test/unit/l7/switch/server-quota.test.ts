@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { BackendAllocation } from '../../../../src/l7/switch/desired/backend-allocations.ts';
 import { BackendUses } from '../../../../src/l7/switch/desired/backend-uses.ts';
-import { withRule } from '../../../../src/l7/switch/desired/backends.ts';
+import { assignToRule } from '../../../../src/l7/switch/desired/backends.ts';
 
 const list = <Item>(length: number, make: (index: number) => Item) =>
   Array.from({ length }, (_, index) => make(index));
@@ -14,7 +14,7 @@ function backendsOf(namespace: string, count: number, endpoints: number, service
     const lines = [`timeout server ${index}s`];
     return { backend: { key: `${service}\n${index}`, name: service, lines, servers }, weight: 1 };
   });
-  return withRule(shares, { kind: 'HTTPRoute', namespace, name: 'web' }, 0);
+  return assignToRule(shares, { kind: 'HTTPRoute', namespace, name: 'web' }, 0);
 }
 
 function follow(isUnlimited = false) {

@@ -351,8 +351,8 @@ describe('HTTPS listeners of a cluster', () => {
   it('present the certificates that they name', () => {
     const desired = computeWith(world, { listeners: [https('a.example.org', a), https(undefined, a)] });
     assert.deepEqual(tlsOf(desired)?.certificates, [
-      { file: 'shop/a.example.org', hostNames: [], except: [] },
-      { file: 'shop/a.example.org', hostNames: ['a.example.org'], except: [] },
+      { file: 'shop/a.example.org', hostNames: [], excludedNames: [] },
+      { file: 'shop/a.example.org', hostNames: ['a.example.org'], excludedNames: [] },
     ]);
     assert.deepEqual([...desired.certificates], [['shop/a.example.org', 'PEM of a.example.org']]);
     assert.ok(tlsOf(desired)?.isShared);
@@ -472,7 +472,7 @@ it('the limit for one client applies where the address is not that of a director
       switchServices: [{ ...switchService('site', 12_345), keepsClients: true }],
     });
     const settings = { maxConnectionsOfClient: 2000, maxConnectionsOfDirector };
-    const options = { number: 1, conditionLists: [], settings };
+    const options = { listenerNumber: 1, conditionLists: [], settings };
     return /sc0_conn_cur gt (\d+)/.exec(String(formatFrontend(configuration.listeners[0], options)))?.[1];
   };
   assert.deepEqual(
@@ -545,7 +545,10 @@ it('a pod loses the clients with its cookie when its drain is over, and changed 
     computeWithPolicy(spec, undefined, world, facts);
   const first = compute({});
   assert.deepEqual(serversOf(first, 'one'), ['10.8.0.1:8080', '10.8.0.3:8080']);
-  assert.deepEqual([...first.serving.keys(), ...first.leaving.keys()], serversOf(first, 'one'));
+  assert.deepEqual(
+    [...first.servingDrainTimeouts.keys(), ...first.leavingDrainTimeouts.keys()],
+    serversOf(first, 'one'),
+  );
   const hasLeft = (server: string) => server === '10.8.0.3:8080';
   assert.deepEqual(serversOf(compute({ hasLeft }), 'one'), ['10.8.0.1:8080']);
   const weightOf = () => 17;

@@ -14,7 +14,14 @@ it('a silent HAProxy that is not idle is not ready but stays alive, and a finish
   t.after(() => silent.close());
   await once(silent, 'listening');
   const kill = t.mock.fn();
-  const haproxy = { pid: process.pid, socket, masterSocket: socket, isFinishing: false, takeExit() {}, kill };
+  const haproxy = {
+    pid: process.pid,
+    socket,
+    masterSocket: socket,
+    isShuttingDown: false,
+    takeExit() {},
+    kill,
+  };
   let tick;
   const timers = { after: (_, callback) => ((tick = callback), () => {}) };
   const watchdog = new Watchdog({ haproxy, timers, logger: new RecordingLogger(), onChange() {} });
@@ -25,6 +32,6 @@ it('a silent HAProxy that is not idle is not ready but stays alive, and a finish
     return watchdog.isResponding;
   };
   assert.deepEqual([isRespondingAfter(3), isRespondingAfter(6), kill.mock.callCount()], [true, false, 0]);
-  haproxy.isFinishing = true;
+  haproxy.isShuttingDown = true;
   assert.equal(isRespondingAfter(20), true);
 });
