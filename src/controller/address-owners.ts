@@ -3,7 +3,7 @@ import { isEqualJson, objectKey, pause, tryParseIpAddress, type IpAddress, type 
 import { gatewayControllerName, type GatewayRecord, type ServiceRecord } from '#cluster';
 import type { StoreChange } from '#kube';
 import { namedAddresses } from './gateways/gateway-addresses.ts';
-import { gatewayServiceKeyOf } from './gateways/object-names.ts';
+import { gatewayVirtualServiceKey } from './gateways/object-names.ts';
 import { readAnnotations, splitList } from './services/annotations.ts';
 import { desiredAddresses, isOurService } from './services/service-objects.ts';
 import type { AddressOwner, AddressOwners } from './stores/address-owner.ts';
@@ -73,20 +73,11 @@ export async function whenGatewaysListed(
 }
 
 /**
- * Reduces a Service to what decides its addresses. `named` are those in its spec or in our annotation, `published`
- * those in its status, and `assigned` those that the controller has recorded on it, which survive a backup.
+ * Reduces a Service to what decides its addresses. `named` are those in its spec or in our annotation, `statusIps`
+ * those in its status, and `recordedIps` those that the controller has recorded on it, which survive a backup.
  */
 function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwner {
-  const {
-    namespace,
-    name,
-    createdAt,
-    isRestoredFromBackup: isRestored,
-    ports,
-    ingress,
-    accepted,
-    hints,
-  } = service;
+  const { namespace, name, createdAt, isRestoredFromBackup, ports, ingress, accepted, hints } = service;
   const named = desiredAddresses(service);
   return {
     kind: 'Service',
@@ -95,29 +86,29 @@ function serviceOwner(service: ServiceRecord, isServedByUs: boolean): AddressOwn
     key: objectKey(service),
     createdAt,
     state: stateOf(isServedByUs, accepted?.status),
-    isRestored,
+    isRestoredFromBackup,
     ports,
-    named: parseAll(named),
-    published: parseAll(ingress.flatMap(({ ip }) => ip ?? [])),
-    assigned: parseAll(hints.assignedAddresses),
+    requestedIps: parseAddresses(named),
+    statusIps: parseAddresses(ingress.flatMap(({ ip }) => ip ?? [])),
+    recordedIps: parseAddresses(hints.assignedAddresses),
     ...readForeignHints(service, named),
   };
 }
 
 function gatewayOwner(gateway: GatewayRecord, isServedByUs: boolean): AddressOwner {
-  const { namespace, name, createdAt, isRestoredFromBackup: isRestored, listeners, status } = gateway;
+  const { namespace, name, createdAt, isRestoredFromBackup, listeners, status } = gateway;
   return {
     kind: 'Gateway',
     namespace,
     name,
-    key: gatewayServiceKeyOf(gateway),
+    key: gatewayVirtualServiceKey(gateway),
     createdAt,
     state: stateOf(isServedByUs, status.conditions.find(({ type }) => type === 'Accepted')?.status),
-    isRestored,
+    isRestoredFromBackup,
     ports: listeners.map(({ protocol, port }) => ({ protocol: protocol === 'UDP' ? 'UDP' : 'TCP', port })),
-    named: parseAll(namedAddresses(gateway)),
-    published: parseAll(status.addresses.map(({ value }) => value)),
-    assigned: [],
+    requestedIps: parseAddresses(namedAddresses(gateway)),
+    statusIps: parseAddresses(status.addresses.map(({ value }) => value)),
+    recordedIps: [],
     ...readForeignHints(gateway, namedAddresses(gateway)),
   };
 }
@@ -129,15 +120,15 @@ function gatewayOwner(gateway: GatewayRecord, isServedByUs: boolean): AddressOwn
 function readForeignHints(
   owner: ServiceRecord | GatewayRecord,
   named: readonly string[],
-): Pick<AddressOwner, 'hinted' | 'hintedPool' | 'sharingKey'> {
+): Pick<AddressOwner, 'foreignAddressAnnotation' | 'foreignPoolAnnotation' | 'sharingKey'> {
   const { addresses, pool, sharingKey } = owner.hints;
   const annotations = readAnnotations(owner);
   return {
-    hinted:
+    foreignAddressAnnotation:
       addresses === undefined || named.length > 0
         ? undefined
-        : { key: addresses.key, ips: parseAll(splitList(addresses.value) ?? []) },
-    hintedPool: annotations['address-pool'] === undefined ? pool : undefined,
+        : { key: addresses.key, ips: parseAddresses(splitList(addresses.value) ?? []) },
+    foreignPoolAnnotation: annotations['address-pool'] === undefined ? pool : undefined,
     sharingKey: annotations['shared-address'] ?? sharingKey?.value,
   };
 }
@@ -151,7 +142,7 @@ function stateOf(isServedByUs: boolean, accepted: string | undefined): AddressOw
 }
 
 /** Parses IP addresses. It skips host names, and 0.0.0.0 and ::, with which kube-vip asks for DHCP. */
-function parseAll(texts: readonly string[]): readonly IpAddress[] {
+function parseAddresses(texts: readonly string[]): readonly IpAddress[] {
   const ips = texts.flatMap((text) => tryParseIpAddress(text) ?? []);
   return [...new Set(ips)].filter((ip) => ip !== '0.0.0.0' && ip !== '::').slice(0, maxAddresses);
 }

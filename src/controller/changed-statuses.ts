@@ -1,5 +1,5 @@
 import { isEqualJson } from '#base';
-import type { DecidedPart } from './cluster-decisions.ts';
+import type { PartialDecision } from './cluster-decisions.ts';
 import type { ControllerKinds } from './stores/controller-stores.ts';
 
 /**
@@ -16,11 +16,11 @@ export class ChangedStatuses {
   }
 
   /**
-   * @param part the results of the last and of the new decision, for the services that the new one was made for
+   * @param part the VirtualServices that the new decision covers, with their last and their new results
    * @returns the keys, such as `VirtualService shop/web`, of objects that have a new decision, were written by another
    * client since the last call, or were deleted
    */
-  list(part: DecidedPart): readonly string[] {
+  list(part: PartialDecision): readonly string[] {
     const { store } = this.#kinds.addressPools;
     const pools = [...store.keys(), ...store.malformed.keys()];
     const poolNames = new Set([...this.#addressPools, ...pools]);
@@ -34,7 +34,7 @@ export class ChangedStatuses {
   *#listOf(
     kind: 'virtualServices' | 'addressPools',
     keys: Iterable<string>,
-    { last, next }: DecidedPart,
+    { last, next }: PartialDecision,
   ): Generator<string> {
     const { store } = this.#kinds[kind];
     for (const key of keys) {

@@ -4,8 +4,8 @@
  *
  * Most VirtualServices are stable: they have their addresses, and matter to others only because these are taken. So
  * `decide` gets only a scope: the services that have changed or are unstable, and those that are tied to them
- * (`findScope`). Guarantee: unless `isBehind`, the result is that of `decide` for the whole cluster. Its addresses
- * always are.
+ * (`findScope`). The addresses are always those that `decide` would give for the whole cluster. So are the statuses,
+ * unless `hasOutdatedServices` is true.
  *
  * Services are tied by an address, a sharing key or a pool's limit. After a change of pools or node addresses, all
  * services are decided at once. After a change of directors, all are decided too, but in batches.
@@ -36,13 +36,16 @@ import {
 import type {
   ClusterContext,
   ClusterLookup,
-  ClusterPart,
+  ServicesAndAddresses,
   ClusterView,
   ServiceObjects,
 } from './stores/cluster-view.ts';
 
-/** One decision. Its `view`, `last` and `next` have only the VirtualServices of its scope. */
-export interface DecidedPart {
+/**
+ * One run of `decide`: its input (`view`), the previous results and the new ones. All three have only the
+ * VirtualServices of its scope.
+ */
+export interface PartialDecision {
   readonly services: readonly ObjectKey[];
   readonly view: ClusterView;
   /** Undefined for the first decision. */
@@ -66,6 +69,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   readonly #states = new Map<ObjectKey, ServiceState>();
   /**
    * The address requests, as text, of each VirtualService that was accepted with its present sharing keys (`sharedAs`).
+   * `decide` keeps them in `state.claims.members`.
    */
   readonly #sharingMembers = new Map<ObjectKey, string>();
   /** The addresses, RealServers and IPVS table size that each VirtualService had at its last decision. */
@@ -73,7 +77,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   /**
    * The services and addresses whose result may change with time or with other services. Every decision includes them.
    */
-  #unstable: ClusterPart = { services: [], addresses: [] };
+  #unstable: ServicesAndAddresses = { services: [], addresses: [] };
   /**
    * The VirtualServices that not all directors have programmed yet. They are decided again at each report of a
    * director.
@@ -93,8 +97,11 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     this.#outdatedBatchSize = outdatedBatchSize;
   }
 
-  /** Whether more decisions have to follow, even if nothing changes. */
-  get isBehind(): boolean {
+  /**
+   * Whether some VirtualServices have yet to be decided after a change of directors, so that more decisions must
+   * follow.
+   */
+  get hasOutdatedServices(): boolean {
     return this.#outdated.size > 0;
   }
 
@@ -107,7 +114,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
    * Makes one decision.
    * @param absent the nodes that should run a director but have no working one
    */
-  update(cluster: ClusterLookup, nowMs: number, absent: readonly AbsentDirector[]): DecidedPart {
+  update(cluster: ClusterLookup, nowMs: number, absent: readonly AbsentDirector[]): PartialDecision {
     const context = { ...cluster.context, absent };
     const partial = this.#findPartialScope(cluster, context);
     const scope = partial ?? this.#findWholeScope(cluster);
@@ -117,7 +124,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     const next =
       partial === undefined || last === undefined
         ? decided
-        : { ...decided, addressPools: countWholePools(view, last, decided) };
+        : { ...decided, addressPools: correctPoolCounts(view, last, decided) };
     this.#keepRecords(scope, next);
     this.#keepServices(scope, last, next);
     const part = { services: [...scope.services.keys()], view, last, next };
@@ -134,10 +141,10 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   #findPartialScope(cluster: ClusterLookup, context: DecisionContext): Scope | undefined {
     const before = this.#last?.context;
     if (before === undefined || affectsAllAddresses(before, context)) return undefined;
-    const scope = this.#findScope(cluster, ...this.#followDirectors(before, context));
+    const scope = this.#findScope(cluster, ...this.#findAffectedByDirectors(before, context));
     const isInPool = createInPoolTest(context);
     for (const ip of scope.addresses) {
-      const [decided, stored] = [this.#records[ip], cluster.recordOf(ip)];
+      const [decided, stored] = [this.#records[ip], cluster.virtualAddressOf(ip)];
       // While a new leader creates records from existing statuses (`adopting`), all records carry that mark, so all are
       // in scope. A record that was restored from a backup and lies outside the pools may collide with any real server.
       if (decided?.adopting === true || stored?.adopting === true) return undefined;
@@ -150,8 +157,8 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   }
 
   /** Returns the services and addresses that have to be decided now because directors or their reports have changed. */
-  #followDirectors(before: DecisionContext, after: DecisionContext): readonly ClusterPart[] {
-    const parts: ClusterPart[] = [];
+  #findAffectedByDirectors(before: DecisionContext, after: DecisionContext): readonly ServicesAndAddresses[] {
+    const parts: ServicesAndAddresses[] = [];
     if (affectsAllStatuses(before, after)) {
       for (const key of this.virtualServices.keys()) this.#outdated.add(key);
     } else if (before.directors !== after.directors) {
@@ -163,7 +170,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     return [...parts, { services: [...this.#outdated].slice(0, this.#outdatedBatchSize), addresses: [] }];
   }
 
-  #findScope(cluster: ClusterLookup, ...more: readonly ClusterPart[]): Scope {
+  #findScope(cluster: ClusterLookup, ...more: readonly ServicesAndAddresses[]): Scope {
     const { unreadableServices, possibleHolders } = cluster.context;
     // `possibleHolders` are the directors that may have VIPs in their kernel. `releasing` lists the VIPs that such a
     // director still has although no VirtualService claims them.
@@ -196,9 +203,9 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
           marks: {},
         },
         unstored: new Set([...addresses].filter((ip) => this.#unstored.has(ip))),
-        releases: last.state.releases,
-        claims: {
-          ...last.state.claims,
+        releaseBlockers: last.state.releaseBlockers,
+        wantedAddresses: {
+          ...last.state.wantedAddresses,
           sharingMembers: Object.fromEntries(pickEntries(keys, (key) => this.#sharingMembers.get(key))),
         },
         virtualServices: pickEntries(keys, (key) => this.#states.get(key)),
@@ -223,7 +230,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       const state = next.state.virtualServices.get(key);
       setOrDelete(this.virtualServices, key, next.virtualServices.get(key));
       setOrDelete(this.#states, key, state);
-      setOrDelete(this.#sharingMembers, key, next.state.claims.sharingMembers[key]);
+      setOrDelete(this.#sharingMembers, key, next.state.wantedAddresses.sharingMembers[key]);
       const footprint = {
         ...tableSizeOf(objects, state?.assignment),
         addresses: addressesByService.get(key) ?? [],
@@ -236,7 +243,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     }
   }
 
-  #findUnstable({ services, addresses }: Scope, { view, last, next }: DecidedPart): ClusterPart {
+  #findUnstable({ services, addresses }: Scope, { view, last, next }: PartialDecision): ServicesAndAddresses {
     const { allocations, unstored } = next.state;
     const isInPool = createInPoolTest(view);
     const isVipOrInPool = (ip: IpAddress): boolean => this.#records[ip] !== undefined || isInPool(ip);
@@ -244,7 +251,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
       const record = allocations.addresses[ip];
       const before =
         last === undefined ? view.virtualAddresses.get(ip) : last.state.allocations.addresses[ip];
-      return record === undefined ? !unstored.has(ip) : record === before && isHeld(record);
+      return record === undefined ? !unstored.has(ip) : record === before && isRecordSettled(record);
     };
     const unstable = [...services].filter(
       ([key, objects]) => !isStable(objects, next.virtualServices.get(key), isVipOrInPool),
@@ -257,7 +264,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
     };
   }
 
-  #noteUnprogrammed({ services, next }: DecidedPart, absent: readonly AbsentDirector[]): void {
+  #noteUnprogrammed({ services, next }: PartialDecision, absent: readonly AbsentDirector[]): void {
     for (const key of services) {
       const programming = next.virtualServices.get(key)?.programming;
       // Directors serve an assignment only once the status has it. Until then, no director's report can change the
@@ -279,7 +286,7 @@ function isStable(
   decision: VirtualServiceDecision | undefined,
   isVipOrInPool: (ip: IpAddress) => boolean,
 ): boolean {
-  const spec = objects.virtualService?.specOnly.spec;
+  const spec = objects.virtualService?.withoutStatus.spec;
   // A service for whole networks may conflict with another whose networks overlap. They share no VIP by which
   // `findScope` could find that, so such a service is part of every decision.
   if (spec !== undefined && isIntercepting(spec)) return false;
@@ -298,7 +305,7 @@ function isStable(
  * Whether an address record is settled: it has holders, none of them has released the address, and it is not being
  * created from a status (`adopting`).
  */
-function isHeld({ holders, adopting = false }: VirtualAddressSpec): boolean {
+function isRecordSettled({ holders, adopting = false }: VirtualAddressSpec): boolean {
   return !adopting && holders.length > 0 && holders.every(({ releasedAt }) => releasedAt === undefined);
 }
 
@@ -314,7 +321,7 @@ function awaitsDirectors(
  * Corrects the pools' counts after a partial decision, by adding the allocated addresses outside its view. Released
  * addresses are always in the view, so their count needs no correction.
  */
-function countWholePools(view: ClusterView, last: Decisions, next: Decisions): Decisions['addressPools'] {
+function correctPoolCounts(view: ClusterView, last: Decisions, next: Decisions): Decisions['addressPools'] {
   const inView = describePools(view, last.state.allocations.addresses);
   return new Map(
     [...next.addressPools].map(([name, pool]) => {
@@ -326,7 +333,7 @@ function countWholePools(view: ClusterView, last: Decisions, next: Decisions): D
 
 function createInPoolTest({ addressPools }: ClusterContext): (ip: IpAddress) => boolean {
   const { list } = compilePools(
-    addressPools.map(({ specOnly }) => specOnly),
+    addressPools.map(({ withoutStatus }) => withoutStatus),
     undefined,
   );
   return (ip) => list.some(({ addresses }) => addresses.has(ip));

@@ -1,8 +1,8 @@
 import { mergeCondition, type Condition, type UndatedCondition } from '#api';
 
 /**
- * Merges the desired conditions into the stored conditions. A condition with an unchanged status keeps its transition time.
- * Other conditions are dropped, because some exist only while they are true.
+ * Merges the desired conditions into the stored conditions. A condition with an unchanged status keeps its transition
+ * time. Stored conditions that are not desired are dropped, because some exist only while they are true.
  */
 export function mergeConditions(
   stored: readonly Condition[],

@@ -18,7 +18,7 @@ import type { ClusterView, StoredObject } from './stores/cluster-view.ts';
 import type { AbsentDirector } from './directors/absent-directors.ts';
 import { findClientPaths } from './directors/client-paths.ts';
 import { FleetHealth } from './directors/fleet-health.ts';
-import { reportsByAddress, type AddressInUse } from './addresses/addresses-in-use.ts';
+import { groupConflictsByAddress, type AddressInUse } from './addresses/addresses-in-use.ts';
 import { assignAddresses, type ServiceAssignment } from './addresses/assign-addresses.ts';
 import { isEquivalentAssignment, type Assignment } from './addresses/assignment.ts';
 import {
@@ -31,7 +31,7 @@ import { compareVersions } from './directors/live-directors.ts';
 import {
   DirectorFleet,
   fleetOfNodes,
-  workingDirectors,
+  withoutAbsentDirectors,
   type NeededVersions,
   type Programming,
 } from './directors/programming.ts';
@@ -72,34 +72,36 @@ export interface Decisions {
  * @param absent the nodes that should run a director but have no working one
  */
 export function decide(
-  view: ClusterView,
+  cluster: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
   absent: readonly AbsentDirector[] = [],
 ): Decisions {
-  const health = new FleetHealth(workingDirectors(view.directors, absent));
-  const addressDecisions = assignAddresses(view, last, nowMs, (key, server) => health.isDown(key, server));
-  // `releases` says why each released address cannot be assigned yet. `claims` has the addresses that Services and
-  // Gateways claim beyond the specs of their VirtualServices.
-  const { allocations, releases, claims, realServers, wakeAtMs } = addressDecisions;
+  const health = new FleetHealth(withoutAbsentDirectors(cluster.directors, absent));
+  const addressDecisions = assignAddresses(cluster, last, nowMs, (key, server) => health.isDown(key, server));
+  // `releaseBlockers` says why each released address cannot be assigned yet. `wantedAddresses` has the addresses that
+  // Services and Gateways ask for beyond the specs of their VirtualServices.
+  const { allocations, releaseBlockers, wantedAddresses, realServers, wakeAtMs } = addressDecisions;
   // A fleet is the set of directors that should serve a service: usually all of them.
-  const fleet = new DirectorFleet(view.directors, absent);
+  const fleet = new DirectorFleet(cluster.directors, absent);
   const routedPools = new Set(
-    view.addressPools.flatMap(({ entry, specOnly }) => (specOnly.spec.announce?.routed ? entry.key : [])),
+    cluster.addressPools.flatMap(({ entry, withoutStatus }) =>
+      withoutStatus.spec.announce?.routed ? entry.key : [],
+    ),
   );
-  const nodeAddresses = listNodePoolAddresses(view.addressPools.map(({ specOnly }) => specOnly));
-  const conflictsByAddress = reportsByAddress(
-    workingDirectors(view.directors, absent),
-    view.addressPools.map(({ specOnly }) => specOnly),
+  const nodeAddresses = listNodePoolAddresses(cluster.addressPools.map(({ withoutStatus }) => withoutStatus));
+  const conflictsByAddress = groupConflictsByAddress(
+    withoutAbsentDirectors(cluster.directors, absent),
+    cluster.addressPools.map(({ withoutStatus }) => withoutStatus),
   );
-  const versions = new NeededVersionFinder(view);
+  const versions = new NeededVersionFinder(cluster);
   const realServersByService = Map.groupBy(
-    view.realServers.map(({ specOnly }) => specOnly),
+    cluster.realServers.map(({ withoutStatus }) => withoutStatus),
     virtualServiceKeyOf,
   );
   const virtualServices = new Map<ObjectKey, VirtualServiceDecision>();
   const states = new Map<ObjectKey, ServiceState>();
-  for (const storedService of view.virtualServices) {
+  for (const storedService of cluster.virtualServices) {
     const { key, uid, object } = storedService.entry;
     const service = addressDecisions.virtualServices.get(key);
     if (service === undefined) continue;
@@ -118,14 +120,14 @@ export function decide(
     const vips = addresses?.filter(({ ip }) => !nodeAddresses.includes(ip)) ?? [];
     const nodes =
       addresses?.flatMap(
-        ({ ip }) => (nodeAddresses.includes(ip) && findNodeOf(ip, view.facts.cluster?.nodes)) || [],
+        ({ ip }) => (nodeAddresses.includes(ip) && findNodeOf(ip, cluster.facts.cluster?.nodes)) || [],
       ) ?? [];
-    const serviceFleet = nodes.length === 0 ? fleet : fleetOfNodes(nodes, view.directors, absent);
+    const serviceFleet = nodes.length === 0 ? fleet : fleetOfNodes(nodes, cluster.directors, absent);
     // The client paths say which directors get the clients of the service. If it has the address of a node, only the
     // directors of its nodes are considered, also for its other addresses, because the service is not Ready without
     // these directors.
     const clientPaths = findClientPaths(
-      serviceFleet.reporting,
+      serviceFleet.reportingDirectors,
       serviceFleet === fleet ? vips : [],
       routedPools,
     );
@@ -137,27 +139,31 @@ export function decide(
       weightPolicy: object.spec.weightPolicy?.type ?? 'Static',
       programming: serviceFleet.programmingOf({
         object: `VirtualService ${key}`,
-        needed: neededVersions,
+        neededVersions,
         wasProgrammed,
         paths: clientPaths,
         addresses: vips,
         hasNetworks: assignment?.intercept !== undefined,
       }),
       addressesInUse: assignment?.addresses.flatMap(({ ip }) => conflictsByAddress.get(ip) ?? []) ?? [],
-      ...combineServiceReports(serviceFleet.reporting, key, clientPaths),
+      ...combineServiceReports(serviceFleet.reportingDirectors, key, clientPaths),
     });
   }
   return {
     virtualServices,
-    addressPools: addPoolWarnings(describePools(view, allocations.addresses), view, fleet.reporting),
+    addressPools: addPoolWarnings(
+      describePools(cluster, allocations.addresses),
+      cluster,
+      fleet.reportingDirectors,
+    ),
     realServers,
     health,
     state: {
       allocations,
-      releases,
-      claims,
+      releaseBlockers,
+      wantedAddresses,
       // The addresses whose VirtualAddress object differs from what was decided.
-      unstored: findUnstored(view, allocations),
+      unstored: findUnstored(cluster, allocations),
       virtualServices: states,
     },
     wakeAtMs,
@@ -224,12 +230,12 @@ const isSameAsStored = memoizeWith((stored: Assignment, decided: Assignment) =>
  * the time, so they are left out and `Programmed` stays true.
  */
 class NeededVersionFinder {
-  readonly #view: ClusterView;
+  readonly #cluster: ClusterView;
   #realServerVersions: ReadonlyMap<ObjectKey, string> | undefined;
   #sliceVersions: ReadonlyMap<ObjectKey, string> | undefined;
 
-  constructor(view: ClusterView) {
-    this.#view = view;
+  constructor(cluster: ClusterView) {
+    this.#cluster = cluster;
   }
 
   of(
@@ -239,13 +245,16 @@ class NeededVersionFinder {
   ): NeededVersions {
     if (wasProgrammed) return { virtualServices: version };
     this.#realServerVersions ??= newestVersions(
-      this.#view.realServers.flatMap(({ specOnly, specVersion }) => {
-        const key = virtualServiceKeyOf(specOnly);
+      this.#cluster.realServers.flatMap(({ withoutStatus, specVersion }) => {
+        const key = virtualServiceKeyOf(withoutStatus);
         return key === undefined ? [] : [[key, specVersion] as const];
       }),
     );
     this.#sliceVersions ??= newestVersions(
-      this.#view.realServerSlices.map(({ object, resourceVersion }) => [serviceOf(object), resourceVersion]),
+      this.#cluster.realServerSlices.map(({ object, resourceVersion }) => [
+        serviceOf(object),
+        resourceVersion,
+      ]),
     );
     const realServers = this.#realServerVersions.get(entry.key);
     const realServerSlices = this.#sliceVersions.get(entry.key);

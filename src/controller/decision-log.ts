@@ -1,5 +1,5 @@
 import type { Logger } from '#base';
-import type { DecidedPart } from './cluster-decisions.ts';
+import type { PartialDecision } from './cluster-decisions.ts';
 
 /**
  * Logs at debug level what one run of `decide` has decided for each VirtualService.
@@ -8,7 +8,7 @@ import type { DecidedPart } from './cluster-decisions.ts';
 export function logDecisions(
   logger: Logger,
   changed: readonly string[],
-  { services, next }: DecidedPart,
+  { services, next }: PartialDecision,
 ): void {
   if (logger.isDebugging?.() !== true) return;
   logger.debug('reconcile round', { causes: changed.length > 0 ? changed : ['deadline or resync'] });

@@ -22,7 +22,7 @@ export interface DirectorReconcilerOptions {
 export class DirectorReconciler {
   readonly #kinds: ControllerKinds;
   readonly #detector: AbsentDirectors;
-  readonly #reports: AbsenceReports;
+  readonly #absenceReports: AbsenceReports;
   readonly #garbage: DirectorGarbageCollector;
 
   constructor(options: DirectorReconcilerOptions) {
@@ -42,7 +42,7 @@ export class DirectorReconciler {
           storedStatus(service).status.conditions.some(({ reason }) => reason === 'DirectorAbsent'),
         ),
     });
-    this.#reports = new AbsenceReports({ ...options, ...stores });
+    this.#absenceReports = new AbsenceReports({ ...options, ...stores });
     this.#garbage = new DirectorGarbageCollector({
       ...options,
       ...stores,
@@ -52,7 +52,7 @@ export class DirectorReconciler {
 
   /** The nodes that should run a director but have no working one. */
   get absent(): readonly AbsentDirector[] {
-    return this.#reports.absent;
+    return this.#absenceReports.absent;
   }
 
   /**
@@ -66,13 +66,13 @@ export class DirectorReconciler {
       this.#garbage.isNodeMissing(director),
     );
     return {
-      names: [...this.#reports.update(absent), ...withoutNode.map(({ metadata }) => metadata.name)],
+      names: [...this.#absenceReports.update(absent), ...withoutNode.map(({ metadata }) => metadata.name)],
       wakeInMs,
     };
   }
 
   async reconcile(name: string, signal: AbortSignal): Promise<WorkResult> {
-    await this.#reports.write(name, signal);
+    await this.#absenceReports.write(name, signal);
     return this.#garbage.collect(name);
   }
 }

@@ -16,7 +16,7 @@ import type { GrantedServices } from './endpoints/granted-services.ts';
 import { RealServerReconciler } from './real-server-reconciler.ts';
 import { openReconcileQueue, splitKey, type ReconcileQueueOptions } from './reconcile-queue.ts';
 import type { Resync } from './resync.ts';
-import type { FailureReports } from './status/failure-reports.ts';
+import type { WriteFailureReporter } from './status/failure-reports.ts';
 import { faultsOfRealServer } from './status/server-faults.ts';
 import { recordTransitions } from './status/transition-events.ts';
 import type { ClusterView } from './stores/cluster-view.ts';
@@ -40,9 +40,9 @@ export interface EndpointSessionOptions extends ReconcileQueueOptions {
 }
 
 /** What the endpoint session needs from the rest of the leader. */
-interface Leader {
+interface LeaderCallbacks {
   /** Logs reconciles that keep failing, and records events for them. */
-  readonly failures: FailureReports;
+  readonly failures: WriteFailureReporter;
   readonly decisions: Pick<Decisions, 'realServers' | 'health'>;
   /** Whether lvs-operator is being uninstalled, so that the directors have cleaned up and stopped serving. */
   isWithdrawn(): boolean;
@@ -61,7 +61,7 @@ export class EndpointSession {
   readonly weights: WeightLoop;
   readonly #kinds: ControllerKinds;
   readonly #resync: Resync;
-  readonly #leader: Leader;
+  readonly #leader: LeaderCallbacks;
   readonly #reconciler: RealServerReconciler;
   /** The rules for which addresses may be real servers. */
   readonly #policies = new EndpointPolicies();
@@ -69,7 +69,7 @@ export class EndpointSession {
   readonly #rejections: RejectedWrites;
   #unsubscribe: () => void = () => {};
 
-  constructor(options: EndpointSessionOptions, leader: Leader) {
+  constructor(options: EndpointSessionOptions, leader: LeaderCallbacks) {
     const { kinds, client, recorder } = options;
     this.#kinds = kinds;
     this.#leader = leader;
@@ -83,8 +83,8 @@ export class EndpointSession {
     this.weights = new WeightLoop({
       ...options,
       transport: client.transport,
-      onRealServer: (key) => this.#enqueue(key),
-      onVirtualService: (key) => leader.enqueueVirtualService(key),
+      onWeightsChanged: (key) => this.#enqueue(key),
+      onStatusChanged: (key) => leader.enqueueVirtualService(key),
     });
     this.#reconciler = new RealServerReconciler({
       ...options,
@@ -99,24 +99,24 @@ export class EndpointSession {
       },
       policy: () => this.#policies.current,
       weights: this.weights,
-      rejections: this.#rejections,
+      rejectedWrites: this.#rejections,
       rejectionsOf: (key) => leader.decisions.realServers.get(key)?.rejections ?? [],
       healthOf: (key) => ({
-        health: leader.decisions.health.realServerOf(key),
+        health: leader.decisions.health.healthOf(key),
         reported: leader.decisions.health.problems.get(key),
-        directors: leader.decisions.health.directors,
+        directorCount: leader.decisions.health.directorCount,
         // The weights of serving endpoints that differ from the configured one.
         changedWeights: leader.decisions.realServers.get(key)?.changedWeights,
         isWithdrawn: leader.isWithdrawn(),
       }),
       relist: (signal) => relist([kinds.pods, kinds.endpointSlices] as WatchedKind<unknown>[], signal),
-      onEmpty: enqueueVirtualServiceOf,
+      onNoEndpoints: enqueueVirtualServiceOf,
       onStatus: (realServer, conditions) => {
         // For a Gateway, the controller generates a RealServer and a VirtualService, and writes them one after the
         // other. So a missing VirtualService deserves no event.
-        const isInTransit =
+        const awaitsVirtualService =
           isGatewayServer(realServer) && conditions.some(({ reason }) => reason === 'VirtualServiceNotFound');
-        if (!isInTransit) recordTransitions(recorder, realServer, conditions);
+        if (!awaitsVirtualService) recordTransitions(recorder, realServer, conditions);
       },
     });
     const reconcile = async (key: string, signal: AbortSignal) => {
@@ -149,7 +149,8 @@ export class EndpointSession {
     const resync = (keys: readonly ObjectKey[]): void => {
       // Load-based weights change with time alone. Their writes are no sign of a missed change, so these RealServers
       // are enqueued as ordinary work, which the resync metric does not count.
-      for (const key of keys) this.queue[this.weights.isWeighed(key) ? 'add' : 'resync'](`RealServer ${key}`);
+      for (const key of keys)
+        this.queue[this.weights.hasLoadBasedWeights(key) ? 'add' : 'resync'](`RealServer ${key}`);
     };
     void this.#resync.repeat(() => [...this.#kinds.realServers.store.keys()], resync, signal);
   }
@@ -169,8 +170,8 @@ export class EndpointSession {
   }
 
   /**
-   * Whether slices of this VirtualService are stored, or about to be. If a Service owns it, a RealServer is certain to
-   * follow.
+   * Whether RealServerSlices of this VirtualService are stored, or about to be. A VirtualService that a Service owns
+   * expects them even without a RealServer, because the controller is about to generate one.
    */
   expectsEndpoints(virtualService: ObjectKey): boolean {
     const { realServers, virtualServices } = this.#kinds;
@@ -181,10 +182,10 @@ export class EndpointSession {
   }
 
   /** Enqueues the RealServers that a decision affects. */
-  noteDecision(view: ClusterView, last: Decisions | undefined, next: Decisions): void {
+  noteDecision(cluster: ClusterView, last: Decisions | undefined, next: Decisions): void {
     // Without its status, a pool keeps its identity while its spec is unchanged.
-    const addressPools = view.addressPools.map(({ specOnly }) => specOnly);
-    if (this.#policies.update({ ...view, addressPools })) return this.enqueueAll();
+    const addressPools = cluster.addressPools.map(({ withoutStatus }) => withoutStatus);
+    if (this.#policies.update({ ...cluster, addressPools })) return this.enqueueAll();
     for (const key of changedRealServers(last, next, this.#kinds.realServers.store.keys()))
       this.#enqueue(key);
   }
@@ -218,11 +219,11 @@ function* changedRealServers(
   for (const key of [...next.health.problems.keys(), ...(last?.health.problems.keys() ?? [])])
     if (!isEqualJson(last?.health.problems.get(key), next.health.problems.get(key))) yield key;
 
-  const { directors } = next.health;
-  const before = last?.health.directors ?? directors;
-  if ((before === 0) !== (directors === 0)) yield* all;
+  const { directorCount } = next.health;
+  const before = last?.health.directorCount ?? directorCount;
+  if ((before === 0) !== (directorCount === 0)) yield* all;
   for (const [key, health] of next.health.realServers())
-    if (before !== directors || !isEqualJson(last?.health.realServerOf(key), health)) yield key;
+    if (before !== directorCount || !isEqualJson(last?.health.healthOf(key), health)) yield key;
   for (const key of last?.health.realServers().keys() ?? [])
-    if (next.health.realServerOf(key) === undefined) yield key;
+    if (next.health.healthOf(key) === undefined) yield key;
 }

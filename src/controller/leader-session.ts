@@ -16,11 +16,11 @@ import { openReconcileQueue, splitKey } from './reconcile-queue.ts';
 import { recordAddressChanges } from './status/address-events.ts';
 import { ConditionEvents } from './status/condition-events.ts';
 import { findEventSubject } from './status/event-subject.ts';
-import { FailureReports } from './status/failure-reports.ts';
+import { WriteFailureReporter } from './status/failure-reports.ts';
 import { StatusReconciler } from './status/status-reconciler.ts';
 import type { AddressOwners } from './stores/address-owner.ts';
 import { relist, whenKindsSynced, type UnreadableKinds } from './stores/controller-stores.ts';
-import { ViewBuilder } from './stores/view-builder.ts';
+import { ClusterViewBuilder } from './stores/view-builder.ts';
 import type { WeightPool, WeightsExplanation } from '#weight-pools';
 import { RejectedWrites } from './rejected-writes.ts';
 import { logDecisions } from './decision-log.ts';
@@ -70,23 +70,23 @@ export class LeaderSession {
    * Rejected writes of address records (VirtualAddress objects), by name. The statuses of the VirtualServices that hold
    * the address report them.
    */
-  readonly #recordRejections = new RejectedWrites((name) => {
+  readonly #addressRecordRejections = new RejectedWrites((name) => {
     const ip = addressOfName(name);
-    for (const holder of (ip && this.#records[ip]?.holders) ?? [])
+    for (const holder of (ip && this.#addressRecords[ip]?.holders) ?? [])
       this.#queue.add(`VirtualService ${objectKey(holder)}`);
   });
   /** Gathers the input of each decision from the stores. */
-  #viewBuilder: ViewBuilder | undefined;
+  #viewBuilder: ClusterViewBuilder | undefined;
   #unsubscribe: () => void = () => {};
 
   constructor(options: LeaderSessionOptions) {
     const { kinds, unreadable, client, statusWriter, recorder, clock, timers, logger } = options;
     this.#options = options;
     this.#changedStatuses = new ChangedStatuses(kinds);
-    const failures = new FailureReports({
+    const failures = new WriteFailureReporter({
       logger,
       recorder,
-      find: (key) => findEventSubject(kinds, this.#records, key),
+      find: (key) => findEventSubject(kinds, this.#addressRecords, key),
     });
     this.#directors = new DirectorReconciler(options);
     this.#endpoints = new EndpointSession(options, {
@@ -100,9 +100,9 @@ export class LeaderSession {
     this.#addressWriter = new AddressRecordWriter({
       client,
       store: kinds.virtualAddresses.store,
-      decidedRecords: () => this.#records,
+      decidedRecords: () => this.#addressRecords,
       onStored: (key) => this.#queue.add(`VirtualService ${key}`),
-      rejections: this.#recordRejections,
+      rejections: this.#addressRecordRejections,
     });
     this.#statuses = new StatusReconciler({
       kinds,
@@ -113,9 +113,9 @@ export class LeaderSession {
       clock,
       decisions: this.#decisions,
       weightStatusOf: (key) => this.#endpoints.weights.statusOf(key),
-      isWithdrawn: () => isUninstalling(this.absentDirectors),
-      recordRejection: (ip) => this.#recordRejections.get(virtualAddressName(ip)),
-      sliceRejection: (key) => this.#endpoints.rejectionOf(key),
+      isUninstalling: () => isUninstalling(this.absentDirectors),
+      getAddressRecordRejection: (ip) => this.#addressRecordRejections.get(virtualAddressName(ip)),
+      getSliceRejection: (key) => this.#endpoints.rejectionOf(key),
       expectsEndpoints: (key) => this.#endpoints.expectsEndpoints(key),
     });
     this.#timer = new DecisionTimer({ clock: options.serverClock, timers, decide: () => this.#decide() });
@@ -159,7 +159,7 @@ export class LeaderSession {
       throw error;
     }
     if (signal.aborted) return;
-    this.#viewBuilder = new ViewBuilder(this.#options, (urgency) => this.#timer.onChange(urgency));
+    this.#viewBuilder = new ClusterViewBuilder(this.#options, (urgency) => this.#timer.onChange(urgency));
     const beganMs = clock.monotonicMs();
     this.#decide();
     const subscriptions = [
@@ -190,7 +190,7 @@ export class LeaderSession {
   }
 
   /** The specs of the VirtualAddress objects according to the last decision, by address. */
-  get #records(): AddressRecords {
+  get #addressRecords(): AddressRecords {
     return this.#decisions.records;
   }
 
@@ -219,7 +219,7 @@ export class LeaderSession {
     if (wakeInMs !== undefined) this.#timer.wake(wakeInMs);
     // After a change of directors, VirtualServices are decided again in batches, so more decisions follow without a
     // change.
-    if (this.#decisions.isBehind) this.#timer.onChange('soon');
+    if (this.#decisions.hasOutdatedServices) this.#timer.onChange('soon');
     recordAddressChanges(this.#options.recorder, view, { last, next });
     // `unstored` lists the addresses whose VirtualAddress differs from the decision.
     for (const ip of next.state.unstored) this.#queue.add(`VirtualAddress ${virtualAddressName(ip)}`);

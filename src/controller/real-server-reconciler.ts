@@ -57,20 +57,26 @@ export interface RealServerReconcilerOptions {
    * The current rules for which addresses may be real servers. When they change, the caller enqueues every RealServer.
    */
   readonly policy: () => ServerPolicy;
-  /** The rejections from `plan` for a RealServer (`namespace/name`). When they change, the caller enqueues it. */
+  /**
+   * The rejections of a RealServer (`namespace/name`) that planning the desired state has found. When they change, the
+   * caller enqueues that RealServer.
+   */
   readonly rejectionsOf: (key: ObjectKey) => readonly Rejection[];
   /** The health reports of a RealServer. When they change, the caller enqueues that RealServer. @default unknown */
   readonly healthOf?: (
     key: ObjectKey,
-  ) => Pick<RealServerStatusInput, 'health' | 'reported' | 'directors' | 'changedWeights' | 'isWithdrawn'>;
+  ) => Pick<
+    RealServerStatusInput,
+    'health' | 'reported' | 'directorCount' | 'changedWeights' | 'isWithdrawn'
+  >;
   /** Lists pods and EndpointSlices again; resolves when both stores have received another complete list. */
   readonly relist: (signal: AbortSignal) => Promise<void>;
   /** Undefined disables load-based weights. */
   readonly weights?: Pick<WeightLoop, 'weigh' | 'forget'>;
   /** Collects the API server's rejections of slice writes. @default they appear only in the RealServer's status */
-  readonly rejections?: RejectedWrites;
+  readonly rejectedWrites?: RejectedWrites;
   /** Called when `isEmpty` becomes true for a RealServer. */
-  readonly onEmpty?: (key: ObjectKey) => void;
+  readonly onNoEndpoints?: (key: ObjectKey) => void;
   /** Called when changed conditions have been written, for events. */
   readonly onStatus?: (realServer: RealServerResource, conditions: readonly Condition[]) => void;
 }
@@ -170,7 +176,7 @@ export class RealServerReconciler {
     if (entry === undefined) {
       this.#states.delete(key);
       this.#options.weights?.forget(key);
-      this.#options.rejections?.note(key, undefined);
+      this.#options.rejectedWrites?.recordOutcome(key, undefined);
       this.#options.statusWriter.forget(realServerType, key);
       return realServers.malformed.has(key) ? done : this.#cleanUp(key, signal);
     }
@@ -183,7 +189,7 @@ export class RealServerReconciler {
       return { kind: 'again', afterMs: unknownGrantRetryMs };
     const state = this.#stateOf(key, entry.uid);
     const lookup = this.#lookupFor(realServer, entry.uid);
-    const resolution = resolve(realServer, lookup);
+    const resolution = resolveIfAttached(realServer, lookup);
     const hasVirtualService = virtualServices.get(virtualServiceKeyOf(realServer) ?? '') !== undefined;
     const owner: SliceOwner = {
       namespace: realServer.metadata.namespace,
@@ -193,20 +199,20 @@ export class RealServerReconciler {
       virtualServiceName: realServer.spec.virtualServiceRef?.name ?? '',
     };
     const weights = this.#weigh(realServer, entry.uid, resolution);
-    const entries = state.lingering.add(
+    const entries = state.lingering.addLingering(
       resolution.endpoints.map((endpoint) =>
         realServer.spec.backup === true
           ? backupEntryOf(endpoint)
           : sliceEntryOf(endpoint, weights?.weights.get(endpoint.address)),
       ),
-      { realServer, resolution, lookup, stored: this.#slices.slicesOf(owner).own },
+      { realServer, resolution, lookup, stored: this.#slices.slicesOf(owner).ownedSlices },
     );
     const rejection = await this.#writeSlices(owner, entries, signal);
     if (rejection === undefined) weights?.noteWritten();
     const wasEmpty = state.isEmpty;
     state.isEmpty = hasVirtualService && (resolution.endpoints.length === 0 || rejection !== undefined);
-    if (state.isEmpty && !wasEmpty) this.#options.onEmpty?.(key);
-    this.#options.rejections?.note(key, rejection);
+    if (state.isEmpty && !wasEmpty) this.#options.onNoEndpoints?.(key);
+    this.#options.rejectedWrites?.recordOutcome(key, rejection);
     // `answer` is the API server's own text of the rejection.
     const result = await this.#writeStatus(
       key,
@@ -235,7 +241,7 @@ export class RealServerReconciler {
   ): WeightsOfRealServer | undefined {
     const { weights } = this.#options;
     if (weights === undefined) return undefined;
-    const { own: ownSlices } = this.#slices.slicesOf({ ...realServer.metadata, uid });
+    const { ownedSlices: ownSlices } = this.#slices.slicesOf({ ...realServer.metadata, uid });
     const stored = new Map(
       ownSlices.flatMap(({ resource }) =>
         resource.spec.endpoints.map((endpoint) => [endpoint.address, endpoint]),
@@ -251,7 +257,9 @@ export class RealServerReconciler {
     const lenientPolicy = exemptServedEndpoints(policy(), (address) =>
       this.#slices
         .slicesOf({ ...realServer.metadata, uid })
-        .own.some(({ resource }) => resource.spec.endpoints.some((endpoint) => endpoint.address === address)),
+        .ownedSlices.some(({ resource }) =>
+          resource.spec.endpoints.some((endpoint) => endpoint.address === address),
+        ),
     );
     return createEndpointLookup(realServer, stores, { policy: lenientPolicy, grant });
   }
@@ -293,7 +301,7 @@ export class RealServerReconciler {
 
   /** Deletes the slices of a RealServer that is gone. The garbage collector does the same, but may be slow. */
   async #cleanUp(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
-    const slices = this.#slices.slicesNaming(key);
+    const slices = this.#slices.slicesByRealServerKey(key);
     if (slices.length === 0) return done;
     try {
       await this.#options.client.get(realServerType, parseObjectKey(key), { signal });
@@ -329,7 +337,7 @@ export class RealServerReconciler {
       weights: weights?.weights,
       writeRejection: rejection,
       rejections: rejectionsOf(key),
-      ...(this.#options.healthOf?.(key) ?? { health: undefined, directors: 0 }),
+      ...(this.#options.healthOf?.(key) ?? { health: undefined, directorCount: 0 }),
       lastConditions: state.conditions,
       now,
     });
@@ -361,7 +369,9 @@ export class RealServerReconciler {
     const found = new Set(entries.map(({ address }) => address));
     const kept = ownSlices.flatMap(({ resource: { spec } }) =>
       spec.endpoints
-        .filter(({ address }) => !found.has(address) && this.#startupHold.holds(objectKey(owner), address))
+        .filter(
+          ({ address }) => !found.has(address) && this.#startupHold.isRemovalHeld(objectKey(owner), address),
+        )
         .map((entry) => storedEntry(spec.ports, entry)),
     );
     return kept.length === 0 ? entries : [...entries, ...kept];
@@ -376,14 +386,14 @@ export class RealServerReconciler {
       const entry = realServers.entry(key);
       if (entry === undefined || entry.object.metadata.deletionTimestamp !== undefined) continue;
       const { namespace, name } = entry.object.metadata;
-      const { own: ownSlices } = this.#slices.slicesOf({ namespace, name, uid: entry.uid });
+      const { ownedSlices: ownSlices } = this.#slices.slicesOf({ namespace, name, uid: entry.uid });
       const stored = new Set(
         ownSlices.flatMap(({ resource }) => resource.spec.endpoints.map(({ address }) => address)),
       );
       existing += stored.size;
       if (stored.size === 0) continue;
       const found = new Set(
-        resolve(entry.object, this.#lookupFor(entry.object, entry.uid)).endpoints.map(
+        resolveIfAttached(entry.object, this.#lookupFor(entry.object, entry.uid)).endpoints.map(
           ({ address }) => address,
         ),
       );
@@ -393,9 +403,9 @@ export class RealServerReconciler {
   }
 }
 
-function resolve(realServer: RealServerResource, lookup: EndpointLookup): Resolution {
+function resolveIfAttached(realServer: RealServerResource, lookup: EndpointLookup): Resolution {
   if (realServer.spec.virtualServiceRef === undefined)
-    return { endpoints: [], refused: [], absence: undefined };
+    return { endpoints: [], refused: [], whyEmpty: undefined };
   return resolveEndpoints(realServer, lookup);
 }
 

@@ -3,7 +3,7 @@ import { observeWork } from '#cluster';
 import { RateLimit, WorkQueue, type WorkResult } from '#kube';
 import type { ControllerMetrics } from './all-metrics.ts';
 import type { Resync } from './resync.ts';
-import type { FailureReports } from './status/failure-reports.ts';
+import type { WriteFailureReporter } from './status/failure-reports.ts';
 
 export interface ReconcileQueueOptions {
   readonly clock: Clock;
@@ -34,7 +34,7 @@ const rateLimitPerKey = { burst: 30, refillMs: 20 };
 export function openReconcileQueue(
   { clock, timers, random, resync, metrics }: ReconcileQueueOptions,
   work: QueueWork,
-  failures: FailureReports,
+  failures: WriteFailureReporter,
 ): WorkQueue {
   const rateLimit = new RateLimit(rateLimitPerKey);
   const queue: WorkQueue = new WorkQueue({

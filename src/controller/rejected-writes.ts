@@ -20,9 +20,10 @@ export class RejectedWrites {
   }
 
   /** @param error undefined if the write was accepted or is no longer needed */
-  note(key: ObjectKey, error: KubeError | undefined): void {
+  recordOutcome(key: ObjectKey, error: KubeError | undefined): void {
     const before = this.#messages.get(key);
     if (error === undefined) this.#messages.delete(key);
+    // `answer` is the API server's message, without the request.
     else this.#messages.set(key, error.answer);
     if (before !== this.#messages.get(key)) this.#onChange(key);
   }

@@ -48,9 +48,9 @@ export class Resync {
 
   /** Wraps a transport, so that `onWrite` is called for each write that a resync alone has caused. */
   countWrites(transport: KubeTransport): KubeTransport {
-    const request: KubeTransport['request'] = async (sent) => {
-      const isCounted = sent.method !== 'GET' && this.#isResync.getStore()?.() === true;
-      const response = await transport.request(sent);
+    const request: KubeTransport['request'] = async (apiRequest) => {
+      const isCounted = apiRequest.method !== 'GET' && this.#isResync.getStore()?.() === true;
+      const response = await transport.request(apiRequest);
       if (isCounted) this.#options.onWrite();
       return response;
     };

@@ -27,10 +27,10 @@ export interface ControllerOptions {
   readonly lease: LeaseSettings;
   /** The namespace of the director pods, or undefined if directors do not run as pods. */
   readonly directorNamespace?: string | undefined;
-  /** The nodes that get the director label. @default users set it */
+  /** Selects the nodes to which the controller gives the director label. @default users set the label themselves */
   readonly directorNodes?: NodeSelector | undefined;
   /** The ConfigMap in `namespace` that lists the AddressPools and BGPPeers of a Helm release. @default none */
-  readonly chartObjects?: string | undefined;
+  readonly chartConfigMapName?: string | undefined;
   /** Whether L7 switches run in `namespace` to serve the HTTP and HTTPS listeners of Gateways. @default false */
   readonly hasSwitches?: boolean | undefined;
   /** Whether the L7 switches serve Ingresses too. @default false */
@@ -95,7 +95,7 @@ export const defaultLeaseName = 'lvs-operator-controller';
  * later.
  */
 export async function runController(options: ControllerOptions): Promise<Controller> {
-  const { connection, logger, namespace, identity, lease, metrics, chartObjects: configMap } = options;
+  const { connection, logger, namespace, identity, lease, metrics, chartConfigMapName: configMap } = options;
   const { client, clock, timers, random } = connection;
   const time = { clock, timers, random };
   // `kinds` are the watches with their stores, and `unreadable` has the stored objects that cannot be parsed.
@@ -109,13 +109,13 @@ export async function runController(options: ControllerOptions): Promise<Control
   const apiServerAddresses = address === undefined ? [] : [address];
   const prometheus = options.prometheus && new PrometheusClient(options.prometheus);
   const chart = configMap === undefined ? undefined : await followChart({ ...options, configMap });
-  let currentSessions: ReturnType<typeof openSession> | undefined;
+  let currentSessions: ReturnType<typeof createSessions> | undefined;
   let previousSessionsStopped: Promise<unknown> = Promise.resolve();
 
   const beginLeading = (signal: AbortSignal): void => {
     // The writes of a fenced client fail when this process does not lead.
     const fenced = new KubeClient(fencedTransport(client.transport, election));
-    const sessions = openSession(options, {
+    const sessions = createSessions(options, {
       kinds,
       unreadable,
       client: fenced,
@@ -167,7 +167,7 @@ export async function runController(options: ControllerOptions): Promise<Control
     get lastElectionAttemptMs() {
       return election.lastAttemptAtMs;
     },
-    explainWeights: (key) => currentSessions?.session.explainWeights(key),
+    explainWeights: (key) => currentSessions?.leaderSession.explainWeights(key),
     stop: async () => {
       endLeading();
       await previousSessionsStopped;
@@ -185,12 +185,12 @@ export async function runController(options: ControllerOptions): Promise<Control
       clock,
       queues: () =>
         currentSessions && {
-          ...currentSessions.session.queues,
+          ...currentSessions.leaderSession.queues,
           services: currentSessions.services.queue,
           gateways: currentSessions.gateways.queue,
         },
-      absentDirectors: () => currentSessions?.session.absentDirectors,
-      weightPools: () => currentSessions?.session.weightPools,
+      absentDirectors: () => currentSessions?.leaderSession.absentDirectors,
+      weightPools: () => currentSessions?.leaderSession.weightPools,
     });
   startKinds(kinds);
   election.start();
@@ -201,7 +201,7 @@ export async function runController(options: ControllerOptions): Promise<Control
  * Creates everything that writes while this process leads. A session is one part of that work, which lasts until the
  * process loses the Lease.
  */
-function openSession(
+function createSessions(
   {
     connection,
     logger,
@@ -217,7 +217,7 @@ function openSession(
   }: ControllerOptions,
   shared: Pick<LeaderSessionOptions, 'kinds' | 'unreadable' | 'client' | 'apiServerAddresses' | 'prometheus'>,
 ): {
-  readonly session: LeaderSession;
+  readonly leaderSession: LeaderSession;
   readonly services: WorkSession;
   readonly gateways: WorkSession;
   readonly all: readonly (LeaderSession | WorkSession)[];
@@ -238,12 +238,12 @@ function openSession(
     logger,
     onOutcome: (outcome) => metrics?.count('lvs_controller_events_total', { outcome }),
   });
-  const grants = new GrantedServices();
+  const serviceGrants = new GrantedServices();
   const common = { ...shared, client, resync, recorder, ...time, logger, metrics };
-  const session = new LeaderSession({
+  const leaderSession = new LeaderSession({
     ...common,
     addressOwners: addressOwnersOf(shared.kinds, servesWithoutClass),
-    grants,
+    grants: serviceGrants,
     statusWriter: new StatusWriter({ client, fieldManager, ...time }),
     serverClock,
     fieldManager,
@@ -258,14 +258,16 @@ function openSession(
   const gateways = gatewaySession({
     ...common,
     fieldManager: gatewayFieldManager,
-    grants,
+    grants: serviceGrants,
     namespace,
     quotas,
   });
   const nodes = directorNodes && nodeSession({ ...common, fieldManager, selector: directorNodes });
   const peers = bgpPeerSession({ ...common, fieldManager });
-  const all = [session, services, gateways, peers, nodes].filter((candidate) => candidate !== undefined);
-  return { session, services, gateways, all, recorder };
+  const all = [leaderSession, services, gateways, peers, nodes].filter(
+    (candidate) => candidate !== undefined,
+  );
+  return { leaderSession, services, gateways, all, recorder };
 }
 
 /** Returns only the Lease timings that were set, so that the election's defaults apply to the rest. */

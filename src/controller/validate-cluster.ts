@@ -163,12 +163,12 @@ export function validateForCluster(
     return { object, verdict: outcome };
   });
   const objects = formatCount(reading.objects.size + (reading.services?.length ?? 0), 'object');
-  const unchecked =
+  const missingPoolNote =
     hasPools || resources.virtualServices.length === 0 ? '' : ', without an AddressPool to check addresses';
   return {
     problems,
     ingresses,
-    summary: `${objects} in ${formatCount(reading.files.length, 'file')}${unchecked}`,
+    summary: `${objects} in ${formatCount(reading.files.length, 'file')}${missingPoolNote}`,
   };
 }
 
@@ -210,7 +210,9 @@ function addServices(
     const translated = translateService(service, undefined, undefined, isLocalOnNode);
     if (translated.kind === 'refused')
       for (const problem of translated.problems) report(place, [], { ...problem, severity: 'error' });
-    for (const { type, written: spec } of translated.kind === 'served' ? translated.objects : []) {
+    for (const { type, specWithoutDefaults: spec } of translated.kind === 'served'
+      ? translated.objects
+      : []) {
       const parsed = parseResource({ apiVersion, kind: type.kind, metadata: { namespace, name }, spec });
       if (!parsed.ok) continue;
       const key = formatObjectRef(objectRefOf(parsed.resource));
@@ -268,7 +270,7 @@ function assumePool(services: readonly VirtualServiceResource[]): {
 } {
   const spec = { addresses: ['198.18.0.0/15', '2001:2::/64'], namespaces: ['*'], default: true };
   const parsed = parseResource({ apiVersion, kind: 'AddressPool', metadata: { name: 'assumed' }, spec });
-  const named = services
+  const fixedAddresses = services
     .flatMap((service) => requestedAddresses(service.spec))
     .flatMap((request) => (request.kind === 'fixed' ? parseIpRange(`${request.ip}-${request.ip}`) : []));
   const pools = parsed.ok && parsed.resource.kind === 'AddressPool' ? [parsed.resource] : [];
@@ -278,7 +280,12 @@ function assumePool(services: readonly VirtualServiceResource[]): {
   return {
     addressPools: pools.map((pool) => ({
       ...pool,
-      spec: { ...pool.spec, addresses: [...pool.spec.addresses, ...named], realServerCIDRs, intercept },
+      spec: {
+        ...pool.spec,
+        addresses: [...pool.spec.addresses, ...fixedAddresses],
+        realServerCIDRs,
+        intercept,
+      },
     })),
     virtualServices: services.map((service) => {
       const addresses = service.spec.addresses?.map((address) =>

@@ -18,7 +18,7 @@ import {
   type QueueWork,
   type ReconcileQueueOptions,
 } from './reconcile-queue.ts';
-import { FailureReports } from './status/failure-reports.ts';
+import { WriteFailureReporter } from './status/failure-reports.ts';
 import { whenKindsSynced, type ControllerKinds } from './stores/controller-stores.ts';
 import { trackKinds, type TrackedKinds } from './stores/tracked-kinds.ts';
 
@@ -81,7 +81,7 @@ export class WorkSession {
       if (this.#find(key) === undefined) this.#reads.forget(key);
       return result;
     };
-    const failures = new FailureReports({ logger, recorder, find: (key) => this.#find(key) });
+    const failures = new WriteFailureReporter({ logger, recorder, find: (key) => this.#find(key) });
     this.queue = openReconcileQueue(options, { name: work.name, reconcile }, failures);
   }
 

@@ -224,7 +224,7 @@ export class Reader {
       directorNodes: typeof nodes === 'string' ? parseNodeSelector(nodes) : undefined,
       kubeconfigFile: await this.rig.environment.kubeconfigOf(controllerAccount),
       leaseNamespace: controllerAccount.namespace,
-      chartObjects: 'lvs-chart-objects',
+      chartConfigMapName: 'lvs-chart-objects',
       time: hostTime,
       servesWithoutClass: valueAt(values, '.services.withoutClass') === true,
       hasSwitches: valueAt(values, '.switch.enabled') === true,

@@ -50,10 +50,10 @@ it('every Gateway that people copy is served, and every route has its backends',
     const lookup = {
       service: (namespace: string, name: string) => ({ namespace, name, ports }),
       grantsOf: () => grants,
-      readyFamilies: () => new Set(['IPv4'] as const),
+      readyEndpointFamilies: () => new Set(['IPv4'] as const),
       addressFamilies: () => ['IPv4'] as const,
-      rejectionOfAll: () => undefined,
-      neededFamilies: () => undefined,
+      whyAllEndpointsRejected: () => undefined,
+      virtualServiceFamilies: () => undefined,
     };
     for (const object of of('BalancingPolicy')) assert.ok(parseResource(object).ok);
     const httpRoutes = [...of('HTTPRoute').map(parseHttpRoute), ...of('GRPCRoute').map(parseGrpcRoute)];

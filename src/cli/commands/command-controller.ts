@@ -240,7 +240,7 @@ async function runControllerCommand(input: CommandInput, io: CommandIo): Promise
     lease,
     directorNamespace: input.strings['director-namespace'] || undefined,
     directorNodes,
-    chartObjects: input.strings['chart-objects'],
+    chartConfigMapName: input.strings['chart-objects'],
     hasSwitches: input.booleans['switches'],
     hasIngresses: input.booleans['ingresses'],
     quotas: readQuotas(input),

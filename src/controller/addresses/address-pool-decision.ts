@@ -15,8 +15,11 @@ export interface AddressPoolDecision {
   /** The number of addresses that are released but not free yet. */
   readonly released: number;
   readonly releasedAddresses: AddressPoolStatus['quarantined'];
-  /** Addresses from this pool that their VirtualService (`owner`) keeps, although no pool allows that any more. */
-  readonly outside: readonly { readonly ip: IpAddress; readonly owner: ObjectKey }[];
+  /**
+   * Addresses that came from this pool, and that their VirtualService (`owner`) keeps although no pool allows that any
+   * more.
+   */
+  readonly keptOutsidePools: readonly { readonly ip: IpAddress; readonly owner: ObjectKey }[];
   /** @default none */
   readonly warnings?: readonly Problem[];
 }
@@ -56,7 +59,7 @@ export function describePools(
   if (cached?.records === records && cached.labels === namespaceLabels && !cached.hasReleased)
     return cached.decisions;
   const pools = compilePools(
-    addressPools.map(({ specOnly }) => specOnly),
+    addressPools.map(({ withoutStatus }) => withoutStatus),
     namespaceLabels,
   );
   const recordedAddresses = Object.entries(records).map(([ip, { pool, holders }]) => {
@@ -72,18 +75,18 @@ export function describePools(
     };
   });
   const decisions = new Map(
-    addressPools.map(({ entry, specOnly }: StoredObject<AddressPoolResource>) => {
-      const { name, generation } = specOnly.metadata;
+    addressPools.map(({ entry, withoutStatus }: StoredObject<AddressPoolResource>) => {
+      const { name, generation } = withoutStatus.metadata;
       const poolAddresses = recordedAddresses.filter(({ ip }) => pools.get(name)?.addresses.has(ip));
       const released = poolAddresses.flatMap(({ ip, isReleased }) => (isReleased ? [ip] : []));
       const decision = {
         uid: entry.uid,
         generation,
-        addresses: countPoolAddresses(specOnly.spec).toString(),
+        addresses: countPoolAddresses(withoutStatus.spec).toString(),
         allocated: poolAddresses.filter(({ isReleased }) => !isReleased).length,
         released: released.length,
         releasedAddresses: listReleased(released, records, view),
-        outside: recordedAddresses
+        keptOutsidePools: recordedAddresses
           .filter(({ formerPool }) => formerPool === name)
           .map(({ ip, owner }) => ({ ip, owner })),
       };

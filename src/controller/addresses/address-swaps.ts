@@ -50,7 +50,7 @@ export function findWaitCycles(
  * Returns the address records (specs of VirtualAddress objects) as they would be if all members of a cycle released
  * their addresses at once.
  */
-export function withoutMembers(
+export function recordsWithoutCycleMembers(
   records: AddressRecords,
   members: readonly VirtualServiceResource[],
 ): AddressRecords {

@@ -23,9 +23,9 @@ type NetworkFacts = Pick<DirectorFacts, 'addressesOfOthers' | 'unservableAddress
  * VirtualService that already has the address loses it only if no director can serve it (`unservableAddresses`).
  * Returns the same object as the last call if nothing has changed, because `plan` compares it by `===`.
  */
-export function addNetworkFacts(facts: DirectorFacts, directors: readonly LiveDirector[]): DirectorFacts {
-  // Only directors that are on a director node and have reported count. An address that a director has `bound` in spite
-  // of the conflict is still served.
+export function addAddressConflicts(facts: DirectorFacts, directors: readonly LiveDirector[]): DirectorFacts {
+  // A director counts only if it runs on a director node (`isServing`) and has reported (`programmedThrough`). An
+  // address that a director has `bound` in spite of the conflict is still served.
   const addressesByDirector = directors
     .filter(({ isServing, programmedThrough }) => isServing && programmedThrough !== undefined)
     .map(({ addressesInUse }) => listForeignAddresses(addressesInUse.filter(({ bound }) => !bound)));
@@ -43,7 +43,7 @@ const withNetwork = memoizeWith(
 );
 
 /** Groups the address conflicts that directors report by address. Usually there are none. */
-export function reportsByAddress(
+export function groupConflictsByAddress(
   directors: readonly LiveDirector[],
   pools: readonly AddressPoolResource[],
 ): ReadonlyMap<IpAddress, readonly AddressInUse[]> {

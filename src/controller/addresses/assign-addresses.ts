@@ -29,13 +29,13 @@ import {
   type VirtualServiceSummary,
 } from '#plan';
 import type { ClusterView, StoredObject } from '../stores/cluster-view.ts';
-import { addNetworkFacts } from './addresses-in-use.ts';
+import { addAddressConflicts } from './addresses-in-use.ts';
 import { assignNetworks, type Assignment } from './assignment.ts';
-import { findWaitCycles, withoutMembers } from './address-swaps.ts';
-import { chooseFirstAddresses, type FirstAddresses, type Origin } from './first-addresses.ts';
+import { findWaitCycles, recordsWithoutCycleMembers } from './address-swaps.ts';
+import { chooseFirstAddresses, type FirstAddresses, type AddressOrigin } from './first-addresses.ts';
 import { passToSuccessors } from './handover.ts';
 import { applyAssignment, markAdoption, mergeStoredAllocations, type LeaderState } from './leader-state.ts';
-import { OwnerClaims } from './owner-claims.ts';
+import { OwnerAddressRequests } from './owner-claims.ts';
 import { describeReleases, releaseAddresses } from './released-addresses.ts';
 import { findSharingMembers } from './sharing-members.ts';
 import { storedStatus } from './stored-status.ts';
@@ -60,10 +60,13 @@ export interface ServiceAssignment {
 
 /**
  * `allocations` has the address records: the specs of the VirtualAddress objects, which name the VirtualServices that
- * hold each address. `releases` says why each released address is not free yet, and `claims` has what Services and
- * Gateways request beyond the specs of their VirtualServices.
+ * hold each address. `releases` says why each released address is not free yet. The third field has the addresses that
+ * Services and Gateways request or have had, beyond the specs of their VirtualServices.
  */
-export interface AssignedAddresses extends Pick<LeaderState, 'allocations' | 'releases' | 'claims'> {
+export interface AssignedAddresses extends Pick<
+  LeaderState,
+  'allocations' | 'releaseBlockers' | 'wantedAddresses'
+> {
   readonly virtualServices: ReadonlyMap<ObjectKey, ServiceAssignment>;
   readonly realServers: ReadonlyMap<ObjectKey, RealServerSummary>;
   /** The wall-clock time at which an address may become free, or undefined if none is awaited. */
@@ -78,18 +81,24 @@ export function assignAddresses(
   stored: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
-  isDown?: IsServerDown,
+  isServerDown?: IsServerDown,
 ): AssignedAddresses {
-  const { view, startingAllocations, claims, origins, wakeAtMs: waitsUntilMs } = prepare(stored, last, nowMs);
-  const releases = describeReleases(startingAllocations.addresses, view, last?.releases, nowMs);
+  const {
+    view,
+    startingAllocations,
+    wantedAddresses,
+    origins,
+    wakeAtMs: waitsUntilMs,
+  } = preparePlanInput(stored, last, nowMs);
+  const releaseBlockers = describeReleases(startingAllocations.addresses, view, last?.releaseBlockers, nowMs);
   const previousAssignments = last?.virtualServices ?? recordedAssignments(startingAllocations.addresses);
   const desired = computeDesired(view, {
     allocations: startingAllocations,
-    releases,
-    claims,
+    releaseBlockers,
+    wantedAddresses,
     before: previousAssignments,
   });
-  const { virtualServices, realServers } = describeDesired(desired, isDown);
+  const { virtualServices, realServers } = describeDesired(desired, isServerDown);
   const acceptances = new Map(
     view.virtualServices.map(({ entry: { key } }) => [
       key,
@@ -98,12 +107,12 @@ export function assignAddresses(
   );
   const requestMatcher = lazyRequestMatcher(view, desired.allocations);
   const firstToRelease = findFirstToRelease(view, acceptances, requestMatcher, (members) => {
-    const addresses = withoutMembers(desired.allocations.addresses, members);
+    const addresses = recordsWithoutCycleMembers(desired.allocations.addresses, members);
     // Previous assignments are left out, because falling back to them would hide a rejection.
     const next = computeDesired(view, {
       allocations: { ...desired.allocations, addresses },
-      releases: new Map(),
-      claims,
+      releaseBlockers: new Map(),
+      wantedAddresses,
       before: new Map(),
     });
     const summaries = describeDesired(next).virtualServices;
@@ -111,7 +120,7 @@ export function assignAddresses(
   });
   if (firstToRelease !== undefined) acceptances.set(firstToRelease, releasesFirstForSwap);
 
-  const specs = new Map(view.virtualServices.map(({ entry, specOnly }) => [entry.key, specOnly]));
+  const specs = new Map(view.virtualServices.map(({ entry, withoutStatus }) => [entry.key, withoutStatus]));
   const { records: recordsAfterRelease, wakeAtMs } = releaseAddresses(desired.allocations.addresses, {
     view,
     nowMs,
@@ -121,11 +130,12 @@ export function assignAddresses(
     isPinned: (holder, ip) =>
       origins.get(objectKey(holder))?.some((origin) => origin.ip === ip && origin.kind !== 'partner') ===
       true,
+    // The result is false if the holder requests other addresses, and undefined if it was deleted or rejected.
     hasAddress: (holder, ip) => {
       const key = objectKey(holder);
-      const specOnly = specs.get(key);
-      if (specOnly === undefined) return undefined;
-      if (key === firstToRelease && !requestMatcher().keepsAddress(specOnly, ip)) return false;
+      const withoutStatus = specs.get(key);
+      if (withoutStatus === undefined) return undefined;
+      if (key === firstToRelease && !requestMatcher().keepsAddress(withoutStatus, ip)) return false;
       const summary = virtualServices.get(key);
       if (summary?.resource !== undefined) return summary.vips.some((vip) => vip.ip === ip);
       // A service loses the address of a node when the pool no longer offers it. It keeps the address while only the
@@ -135,7 +145,7 @@ export function assignAddresses(
         listNodePoolAddresses(specsOf(view.addressPools)).includes(ip);
       if (wasNodeAddress(desired.allocations.addresses[ip]) && !isNodeMissing) return false;
       if (holder.releasedAt === undefined) return true;
-      return requestMatcher().keepsAddress(specOnly, ip) ? undefined : false;
+      return requestMatcher().keepsAddress(withoutStatus, ip) ? undefined : false;
     },
   });
   // Records that a new leader creates from statuses carry the mark `adopting` until all of them are stored.
@@ -161,8 +171,8 @@ export function assignAddresses(
   };
   return {
     allocations,
-    releases,
-    claims,
+    releaseBlockers,
+    wantedAddresses,
     wakeAtMs: waitsUntilMs === undefined ? wakeAtMs : Math.min(waitsUntilMs, wakeAtMs ?? Infinity),
     realServers,
     virtualServices: new Map(view.virtualServices.map((service) => [service.entry.key, assign(service)])),
@@ -174,22 +184,32 @@ export function assignAddresses(
  * but should get a certain one, and the address records to start from. `origins` says where each such address comes
  * from, such as a status or an annotation. What has not changed keeps its identity.
  */
-function prepare(
+function preparePlanInput(
   view: ClusterView,
   last: LeaderState | undefined,
   nowMs: number,
-): FirstAddresses & Pick<LeaderState, 'claims'> & { readonly startingAllocations: Allocations } {
+): FirstAddresses & Pick<LeaderState, 'wantedAddresses'> & { readonly startingAllocations: Allocations } {
   const allocations = mergeStoredAllocations(view, last, nowMs);
   const { addresses: records } = allocations;
   const pools = compilePools(specsOf(view.addressPools), view.namespaceLabels);
-  const input = { view, records, pools, owners: new OwnerClaims(view.addressOwners, records, pools), nowMs };
+  const input = {
+    view,
+    records,
+    pools,
+    owners: new OwnerAddressRequests(view.addressOwners, records, pools),
+    nowMs,
+  };
   const firstAddresses = chooseFirstAddresses(input);
-  const sharingMembers = findSharingMembers(view, last?.claims.sharingMembers);
+  // `members` are the VirtualServices that have been accepted with their present sharing keys (`sharedAs`).
+  const sharingMembers = findSharingMembers(view, last?.wantedAddresses.sharingMembers);
   // An address that a VirtualService has left passes at once to its successor in the namespace, as after a rename.
   const addresses = passToSuccessors({ ...input, view: firstAddresses.view });
   return {
     ...firstAddresses,
-    claims: keepIfEqual(last?.claims, { ...firstAddresses.claims, sharingMembers }),
+    wantedAddresses: keepIfEqual(last?.wantedAddresses, {
+      ...firstAddresses.wantedAddresses,
+      sharingMembers,
+    }),
     startingAllocations: addresses === records ? allocations : { ...allocations, addresses },
   };
 }
@@ -216,14 +236,16 @@ function computeDesired(
   view: ClusterView,
   {
     allocations,
-    releases,
-    claims,
+    releaseBlockers,
+    wantedAddresses,
     before,
-  }: Pick<LeaderState, 'allocations' | 'releases' | 'claims'> & { readonly before: Assignments },
+  }: Pick<LeaderState, 'allocations' | 'releaseBlockers' | 'wantedAddresses'> & {
+    readonly before: Assignments;
+  },
 ): DesiredState {
   const inForce = view.virtualServices.flatMap(
-    ({ entry, specOnly }) =>
-      applyAssignment(specOnly, storedNetworks(entry.object) ?? before.get(entry.key)?.assignment) ?? [],
+    ({ entry, withoutStatus }) =>
+      applyAssignment(withoutStatus, storedNetworks(entry.object) ?? before.get(entry.key)?.assignment) ?? [],
   );
   return computeDesiredState({
     virtualServices: specsOf(view.virtualServices),
@@ -231,10 +253,10 @@ function computeDesired(
     addressPools: specsOf(view.addressPools),
     realServerSlices: view.realServerSlices.map(({ object }) => object),
     namespaceLabels: view.namespaceLabels,
-    facts: addNetworkFacts(view.facts, view.directors),
+    facts: addAddressConflicts(view.facts, view.directors),
     allocations,
-    releases,
-    wantedAddresses: claims,
+    releases: releaseBlockers,
+    wantedAddresses,
     otherAddresses: view.otherAddresses,
     lastAccepted: { virtualServices: inForce, realServers: [], addressPools: [] },
   });
@@ -280,7 +302,7 @@ function findFirstToRelease(
 }
 
 function specsOf<R>(list: readonly StoredObject<R>[]): readonly R[] {
-  return list.map(({ specOnly }) => specOnly);
+  return list.map(({ withoutStatus }) => withoutStatus);
 }
 
 /** Derives each VirtualService's assignment from the address records, which most decisions leave as they are. */
@@ -332,7 +354,7 @@ const accepted: Acceptance = { kind: 'accepted' };
 export const addressNotKept = 'AddressNotKept';
 
 /** Adds to a rejection where the address comes from, since the spec of the VirtualService does not show it. */
-function withAddressOrigin(acceptance: Acceptance, origins: readonly Origin[] = []): Acceptance {
+function withAddressOrigin(acceptance: Acceptance, origins: readonly AddressOrigin[] = []): Acceptance {
   if (acceptance.kind === 'accepted') return acceptance;
   const known = origins.flatMap(({ kind, ip }) => (kind === 'status' ? ip : []));
   if (known.length > 0) {

@@ -10,14 +10,14 @@ import {
 } from '#plan';
 import type { AddressOwner } from '../stores/address-owner.ts';
 import type { ClusterView } from '../stores/cluster-view.ts';
-import { rankOf, type OwnerClaims } from './owner-claims.ts';
+import { precedenceMetadataOf, type OwnerAddressRequests } from './owner-claims.ts';
 
 /**
  * Where an address or pool comes from that the spec of a VirtualService leaves open. `status`: the status of its
  * Service or Gateway. `backup`: the address that it had before a backup. `partner`: another service with the same
  * sharing key. `annotation`: an annotation of another load balancer.
  */
-export type Origin =
+export type AddressOrigin =
   | { readonly kind: 'status' | 'backup' | 'partner'; readonly ip: IpAddress }
   | { readonly kind: 'annotation'; readonly ip?: IpAddress; readonly key: string };
 
@@ -27,12 +27,12 @@ export interface FirstAddresses {
    * should get.
    */
   readonly view: ClusterView;
-  readonly origins: ReadonlyMap<ObjectKey, readonly Origin[]>;
+  readonly origins: ReadonlyMap<ObjectKey, readonly AddressOrigin[]>;
   /**
    * For `plan`: the addresses that pools must not give to other objects (`reserved`), those that clients know
    * (`published`), and why a VirtualService must not get an address yet (`waiting`).
    */
-  readonly claims: Omit<WantedAddresses, 'sharingMembers'>;
+  readonly wantedAddresses: Omit<WantedAddresses, 'sharingMembers'>;
   /** The wall-clock time at which a VirtualService stops waiting for a restore. */
   readonly wakeAtMs: number | undefined;
 }
@@ -43,11 +43,11 @@ export interface FirstAddressesInput {
   readonly records: AddressRecords;
   readonly pools: Pools;
   /**
-   * The Services and Gateways ("owners" of VirtualServices). An owner has `named` addresses in its spec, `published`
-   * ones in its status, `assigned` ones that we recorded on it before a backup, and `hinted` ones in another load
+   * The Services and Gateways ("owners" of VirtualServices). An owner has `requestedIps` addresses in its spec, `published`
+   * ones in its status, `recordedIps` ones that we recorded on it before a backup, and `foreignAddressAnnotation` ones in another load
    * balancer's annotation. An address is granted once its VirtualAddress names the owner's VirtualService.
    */
-  readonly owners: OwnerClaims;
+  readonly owners: OwnerAddressRequests;
   readonly nowMs: number;
 }
 
@@ -63,18 +63,23 @@ export function chooseFirstAddresses(input: FirstAddressesInput): FirstAddresses
   const { view, owners } = input;
   const chooser = new FirstAddressChooser(input);
   const virtualServices = view.virtualServices.map((stored) => {
-    const specOnly = chooser.complete(stored.specOnly);
-    return specOnly === stored.specOnly ? stored : { ...stored, specOnly };
+    const withoutStatus = chooser.fillInAddresses(stored.withoutStatus);
+    return withoutStatus === stored.withoutStatus ? stored : { ...stored, withoutStatus };
   });
-  const claims = {
-    reserved: [...Map.groupBy(owners.list, ({ owner }) => owner)].map(([{ namespace }, list]) => ({
+  const wantedAddresses = {
+    reserved: [...Map.groupBy(owners.all, ({ owner }) => owner)].map(([{ namespace }, list]) => ({
       namespace,
       ips: list.map(({ ip }) => ip),
     })),
     published: chooser.published,
     waiting: chooser.waiting,
   };
-  return { view: { ...view, virtualServices }, origins: chooser.origins, claims, wakeAtMs: chooser.wakeAtMs };
+  return {
+    view: { ...view, virtualServices },
+    origins: chooser.origins,
+    wantedAddresses,
+    wakeAtMs: chooser.wakeAtMs,
+  };
 }
 
 /** How long a restored object waits for its VirtualAddress, if it does not carry its address itself. */
@@ -85,13 +90,13 @@ const poolWaitMs = 10_000;
 /** One entry of `spec.addresses`. */
 type AddressEntry = NonNullable<VirtualServiceResource['spec']['addresses']>[number];
 type PoolRequest = AddressRequest & { readonly kind: 'pool' };
-type Choice = { readonly entry: AddressEntry; readonly origin?: Origin };
+type Choice = { readonly entry: AddressEntry; readonly origin?: AddressOrigin };
 
 /** Keeps a completed VirtualService the same object while it is equal, because `plan` compares it by `===`. */
 const completedResources = new WeakMap<VirtualServiceResource, VirtualServiceResource>();
 
 class FirstAddressChooser {
-  readonly origins = new Map<ObjectKey, readonly Origin[]>();
+  readonly origins = new Map<ObjectKey, readonly AddressOrigin[]>();
   readonly published: Record<ObjectKey, readonly IpAddress[]> = {};
   readonly waiting: Record<ObjectKey, string> = {};
   wakeAtMs: number | undefined;
@@ -108,17 +113,17 @@ class FirstAddressChooser {
    * Returns a copy of the VirtualService whose open address requests are filled in, or the same object if there is
    * nothing to fill in.
    */
-  complete(resource: VirtualServiceResource): VirtualServiceResource {
+  fillInAddresses(resource: VirtualServiceResource): VirtualServiceResource {
     const { owners } = this.#input;
     const key = objectKey(resource.metadata);
     const granted = owners.grantedTo(key);
     const requests = requestedAddresses(resource.spec);
     const owner = this.#ownerOf(resource);
     // An annotation with several addresses may add some beyond the requests (`#extraAddresses`).
-    const hasSeveralHintedIps = (owner?.hinted?.ips.length ?? 0) > 1;
+    const hasSeveralHintedIps = (owner?.foreignAddressAnnotation?.ips.length ?? 0) > 1;
     if (granted.length >= requests.length && !hasSeveralHintedIps) return resource;
     const next = owner === undefined ? resource : this.#withChoices(resource, owner);
-    if (granted.length === 0) this.#waitForEarlierClaims(next);
+    if (granted.length === 0) this.#waitForOlderOwners(next);
     if (next === resource) return resource;
     const kept = keepIfEqual(completedResources.get(resource), next);
     completedResources.set(resource, kept);
@@ -132,7 +137,8 @@ class FirstAddressChooser {
   #ownerOf({ metadata }: VirtualServiceResource): AddressOwner | undefined {
     const owner = this.#input.owners.ownerAt(objectKey(metadata));
     const { controller } = metadata;
-    const isOwned = controller === undefined ? owner?.assigned.length !== 0 : controller.kind === owner?.kind;
+    const isOwned =
+      controller === undefined ? owner?.recordedIps.length !== 0 : controller.kind === owner?.kind;
     return isOwned ? owner : undefined;
   }
 
@@ -161,7 +167,7 @@ class FirstAddressChooser {
     choices.push(...this.#extraAddresses(owner, requests, taken));
     const origins = choices.flatMap(({ origin }) => origin ?? []);
     this.origins.set(owner.key, origins);
-    if (owner.published.length > 0) this.published[owner.key] = owner.published;
+    if (owner.statusIps.length > 0) this.published[owner.key] = owner.statusIps;
     const lacksAddress = choices.some(({ entry }, index) => entry.ip === undefined && !recorded.has(index));
     if (lacksAddress && granted.length === 0) this.#awaitRestore(owner);
     const { addressFamilies: _replaced, ...spec } = resource.spec;
@@ -172,8 +178,8 @@ class FirstAddressChooser {
     );
     return {
       ...resource,
-      // `rankOf` gives the VirtualService the age of its owner, by which it competes for addresses.
-      metadata: granted.length === 0 ? { ...metadata, ...rankOf(owner) } : resource.metadata,
+      // `precedenceMetadataOf` gives the VirtualService the age of its owner, by which it competes for addresses.
+      metadata: granted.length === 0 ? { ...metadata, ...precedenceMetadataOf(owner) } : resource.metadata,
       spec: isChanged ? { ...spec, addresses: choices.map(({ entry }) => entry) } : resource.spec,
     };
   }
@@ -189,16 +195,16 @@ class FirstAddressChooser {
       ipFamily(ip) === request.family &&
       !used.has(ip) &&
       (pool === undefined || this.#input.pools.get(pool)?.addresses.has(ip) !== false);
-    const fixedChoice = (origin: Origin & { readonly ip: IpAddress }): Choice => ({
+    const fixedChoice = (origin: AddressOrigin & { readonly ip: IpAddress }): Choice => ({
       entry: { ip: origin.ip, ...(request.pool === undefined ? {} : { pool: request.pool }) },
       origin,
     });
     // All services with the same `sharedAs` key must have one address, so the first member that has a preferred address
     // decides for the group.
     if (request.sharedAs !== undefined) {
-      if (this.#hasAddress(owner.namespace, request)) return { entry: entryOf(request) };
+      if (this.#hasSharedAddress(owner.namespace, request)) return { entry: entryOf(request) };
       const [origin] = this.#groupOf(owner)
-        .filter(({ named }) => named.length === 0)
+        .filter(({ requestedIps }) => requestedIps.length === 0)
         .flatMap(
           (member) =>
             this.#preferredAddressOf(member, (ip) => fits(ip) && this.#input.owners.isAdmitted(member, ip)) ??
@@ -206,18 +212,18 @@ class FirstAddressChooser {
         );
       if (origin !== undefined)
         return fixedChoice(
-          owner.published.includes(origin.ip)
+          owner.statusIps.includes(origin.ip)
             ? { kind: 'status', ip: origin.ip }
             : { kind: 'partner', ip: origin.ip },
         );
     }
     const preferred = this.#preferredAddressOf(owner, fits);
     if (preferred !== undefined) return fixedChoice(preferred);
-    const { hintedPool } = owner;
-    const pooled = { ...request, pool: hintedPool?.value ?? request.pool };
-    const origin = hintedPool && ({ kind: 'annotation', key: hintedPool.key } as const);
+    const { foreignPoolAnnotation } = owner;
+    const pooled = { ...request, pool: foreignPoolAnnotation?.value ?? request.pool };
+    const origin = foreignPoolAnnotation && ({ kind: 'annotation', key: foreignPoolAnnotation.key } as const);
     const mayShare = request.sharedAs === undefined && owner.sharingKey !== undefined && !hasRecord;
-    const shared = mayShare ? this.#share(owner, (ip) => fits(ip, pooled.pool)) : {};
+    const shared = mayShare ? this.#chooseSharedAddress(owner, (ip) => fits(ip, pooled.pool)) : {};
     if (shared.ip !== undefined) return fixedChoice({ kind: 'partner', ip: shared.ip });
     return { entry: { ...entryOf(pooled), ...shared }, ...(origin && { origin }) };
   }
@@ -230,17 +236,17 @@ class FirstAddressChooser {
   #preferredAddressOf(
     owner: AddressOwner,
     fits: (ip: IpAddress) => boolean,
-  ): (Origin & { readonly ip: IpAddress }) | undefined {
+  ): (AddressOrigin & { readonly ip: IpAddress }) | undefined {
     const { owners } = this.#input;
-    const { kind, published, assigned, hinted } = owner;
-    const publishedIp = published.find(
+    const { kind, statusIps, recordedIps, foreignAddressAnnotation } = owner;
+    const publishedIp = statusIps.find(
       (ip) => fits(ip) && (kind === 'Service' || owners.isAdmitted(owner, ip)),
     );
     if (publishedIp !== undefined) return { kind: 'status', ip: publishedIp };
-    const restored = assigned.find((ip) => fits(ip) && owners.canRestore(owner, ip));
+    const restored = recordedIps.find((ip) => fits(ip) && owners.canRestore(owner, ip));
     if (restored !== undefined) return { kind: 'backup', ip: restored };
-    const ip = hinted?.ips.find((candidate) => fits(candidate));
-    return hinted && ip && { kind: 'annotation', ip, key: hinted.key };
+    const ip = foreignAddressAnnotation?.ips.find((candidate) => fits(candidate));
+    return foreignAddressAnnotation && ip && { kind: 'annotation', ip, key: foreignAddressAnnotation.key };
   }
 
   /**
@@ -252,14 +258,21 @@ class FirstAddressChooser {
     requests: readonly AddressRequest[],
     taken: readonly IpAddress[],
   ): Choice[] {
-    const { hinted, published } = owner;
-    if (hinted === undefined || !taken.every((ip) => hinted.ips.includes(ip))) return [];
+    const { foreignAddressAnnotation, statusIps } = owner;
+    if (
+      foreignAddressAnnotation === undefined ||
+      !taken.every((ip) => foreignAddressAnnotation.ips.includes(ip))
+    )
+      return [];
     const granted = this.#input.owners.grantedTo(owner.key);
-    const currentIps = granted.length > 0 ? granted : published;
-    return hinted.ips
+    const currentIps = granted.length > 0 ? granted : statusIps;
+    return foreignAddressAnnotation.ips
       .filter((ip) => !taken.includes(ip) && (currentIps.length === 0 || currentIps.includes(ip)))
       .filter((ip) => requests.some(({ family }) => family === ipFamily(ip)))
-      .map((ip) => ({ entry: { ip }, origin: { kind: 'annotation', ip, key: hinted.key } }));
+      .map((ip) => ({
+        entry: { ip },
+        origin: { kind: 'annotation', ip, key: foreignAddressAnnotation.key },
+      }));
   }
 
   /**
@@ -267,7 +280,10 @@ class FirstAddressChooser {
    * it. The owner joins the first address of its group on which its ports are free. Members without an address get one
    * together, through a generated `sharedAs` key.
    */
-  #share(owner: AddressOwner, fits: (ip: IpAddress) => boolean): Pick<AddressEntry, 'ip' | 'sharedAs'> {
+  #chooseSharedAddress(
+    owner: AddressOwner,
+    fits: (ip: IpAddress) => boolean,
+  ): Pick<AddressEntry, 'ip' | 'sharedAs'> {
     const { owners, records } = this.#input;
     // A number stands for an address that a pool has yet to choose.
     const portsByAddress = new Map<IpAddress | number, AddressOwner['ports']>();
@@ -275,7 +291,7 @@ class FirstAddressChooser {
     for (const member of this.#groupOf(owner)) {
       const isUsable = (ip: IpAddress): boolean => fits(ip) && owners.isAdmitted(member, ip);
       const ip =
-        [...owners.grantedTo(member.key), ...member.named].find(isUsable) ??
+        [...owners.grantedTo(member.key), ...member.requestedIps].find(isUsable) ??
         this.#preferredAddressOf(member, isUsable)?.ip;
       if (ip === undefined) withoutAddress.push(member);
       else {
@@ -299,7 +315,7 @@ class FirstAddressChooser {
   }
 
   /**
-   * The owners with the same namespace and sharing key, in the order in which they get addresses (`rankOf`). Those that
+   * The owners with the same namespace and sharing key, in the order in which they get addresses (`precedenceMetadataOf`). Those that
    * another program serves (`foreign`) are left out.
    */
   #groupOf(owner: AddressOwner): readonly AddressOwner[] {
@@ -307,17 +323,19 @@ class FirstAddressChooser {
     this.#groups ??= Map.groupBy(
       this.#input.view.addressOwners
         .filter(({ sharingKey, state }) => sharingKey !== undefined && state !== 'foreign')
-        .toSorted((a, b) => compareByAge({ metadata: rankOf(a) }, { metadata: rankOf(b) })),
+        .toSorted((a, b) =>
+          compareByAge({ metadata: precedenceMetadataOf(a) }, { metadata: precedenceMetadataOf(b) }),
+        ),
       nameOf,
     );
     return this.#groups.get(nameOf(owner)) ?? [];
   }
 
   /** Whether a VirtualService with the sharing key of this request already has an address for it. */
-  #hasAddress(namespace: string, { sharedAs, family, pool }: PoolRequest): boolean {
+  #hasSharedAddress(namespace: string, { sharedAs, family, pool }: PoolRequest): boolean {
     const { view, owners } = this.#input;
     return view.virtualServices.some(
-      ({ entry, specOnly: { metadata, spec } }) =>
+      ({ entry, withoutStatus: { metadata, spec } }) =>
         metadata.namespace === namespace &&
         spec.addresses?.some((other) => other.sharedAs === sharedAs && other.pool === pool) === true &&
         owners.grantedTo(entry.key).some((ip) => ipFamily(ip) === family),
@@ -328,12 +346,12 @@ class FirstAddressChooser {
    * Makes a VirtualService wait if an older Service or Gateway wants one of its addresses, and has no VirtualService
    * yet.
    */
-  #waitForEarlierClaims(resource: VirtualServiceResource): void {
+  #waitForOlderOwners(resource: VirtualServiceResource): void {
     const { view, owners } = this.#input;
     const exists = (key: ObjectKey): boolean =>
       (this.#virtualServiceKeys ??= new Set(view.virtualServices.map(({ entry }) => entry.key))).has(key);
     for (const { ip } of resource.spec.addresses ?? []) {
-      const competitor = ip && owners.findAwaited(resource, ip, exists);
+      const competitor = ip && owners.findOwnerToAwait(resource, ip, exists);
       if (competitor === undefined) continue;
       this.waiting[objectKey(resource.metadata)] =
         `${ip} is reserved for ${competitor.kind} ${objectKey(competitor)}, which claimed it first; choose another address.`;
@@ -344,14 +362,14 @@ class FirstAddressChooser {
    * Makes an owner that was restored from a backup wait for its VirtualAddress or AddressPool, which may be restored
    * later.
    */
-  #awaitRestore({ key, isRestored, createdAt, assigned, namespace }: AddressOwner): void {
+  #awaitRestore({ key, isRestoredFromBackup, createdAt, recordedIps, namespace }: AddressOwner): void {
     const { view, pools, nowMs } = this.#input;
-    const lacksPool = assigned.some((ip) => pools.findAdmittingPool(ip, namespace) === undefined);
+    const lacksPool = recordedIps.some((ip) => pools.findAdmittingPool(ip, namespace) === undefined);
     const waits = [
-      ...(isRestored && assigned.length === 0 ? [[createdAt, recordWaitMs] as const] : []),
+      ...(isRestoredFromBackup && recordedIps.length === 0 ? [[createdAt, recordWaitMs] as const] : []),
       ...(lacksPool
         ? view.addressPools.map(
-            ({ specOnly }) => [specOnly.metadata.creationTimestamp ?? '', poolWaitMs] as const,
+            ({ withoutStatus }) => [withoutStatus.metadata.creationTimestamp ?? '', poolWaitMs] as const,
           )
         : []),
     ];

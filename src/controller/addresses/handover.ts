@@ -7,21 +7,21 @@ import { hasUnknownVersion } from './released-addresses.ts';
 import { storedStatus } from './stored-status.ts';
 
 /**
- * Passes an address from a VirtualService that has left it to another of the same namespace that requests it with
- * overlapping ports, as after a rename. The successor takes the old holder's place in the address record
- * (VirtualAddress), and so gets the address like a VirtualService that is created again under its old name.
- * Returns the same object if nothing is passed on.
+ * Passes an address from a VirtualService that has left it to a successor, as after a rename. A successor is a
+ * VirtualService of the same namespace that requests the address with overlapping ports. It takes the old holder's
+ * place in the address record (VirtualAddress), and so gets the address like a VirtualService that is created again
+ * under its old name. Returns the same object if nothing is passed on.
  */
 export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
   const { view, records, pools, nowMs } = input;
   const hasLeft = createHasLeftTest(input);
-  const changed: Record<string, AddressRecords[string]> = {};
-  const predecessors = (
+  const changedRecords: Record<string, AddressRecords[string]> = {};
+  const listPredecessors = (
     // Returns the holders of `ip` whose place this VirtualService can take.
     { metadata, spec }: VirtualServiceResource,
     ip: IpAddress,
   ): readonly AddressHolder[] =>
-    (changed[ip] ?? records[ip])?.holders.filter(
+    (changedRecords[ip] ?? records[ip])?.holders.filter(
       (holder) =>
         holder.namespace === metadata.namespace &&
         holder.name !== metadata.name &&
@@ -29,16 +29,16 @@ export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
         holder.ports.some((held) => spec.ports.some((port) => doPortsOverlap(held, port))),
     ) ?? [];
   const successors = view.virtualServices
-    .flatMap(({ specOnly: resource }) =>
+    .flatMap(({ withoutStatus: resource }) =>
       listWanted(resource, input).flatMap((ip) =>
-        predecessors(resource, ip).length > 0 ? { resource, ip } : [],
+        listPredecessors(resource, ip).length > 0 ? { resource, ip } : [],
       ),
     )
     .toSorted((a, b) => compareByAge(a.resource, b.resource));
   for (const { resource, ip } of successors) {
     const { namespace, name } = resource.metadata;
-    const record = changed[ip] ?? records[ip];
-    const [first, ...others] = predecessors(resource, ip);
+    const record = changedRecords[ip] ?? records[ip];
+    const [first, ...others] = listPredecessors(resource, ip);
     if (record === undefined || first === undefined || pools.findAdmittingPool(ip, namespace) === undefined)
       continue;
     const isHolder = record.holders.some((holder) => holder.namespace === namespace && holder.name === name);
@@ -48,9 +48,9 @@ export function passToSuccessors(input: FirstAddressesInput): AddressRecords {
       .flatMap((holder) =>
         holder !== first ? holder : isHolder ? [] : { namespace, name, ports, releasedAt },
       );
-    changed[ip] = { ...record, holders };
+    changedRecords[ip] = { ...record, holders };
   }
-  return Object.keys(changed).length === 0 ? records : { ...records, ...changed };
+  return Object.keys(changedRecords).length === 0 ? records : { ...records, ...changedRecords };
 }
 
 /**
@@ -72,9 +72,9 @@ function listWanted(
 
 /**
  * Returns a test for whether a holder has left an address. The successor need not wait for directors, because they see
- * the holder leave before the successor arrives, and the address stays in its namespace. A successor that a user wrote,
- * rather than a Service or Gateway, waits if no controller saw the holder's deletion, because the holder may be about
- * to be restored from a backup.
+ * the holder leave before the successor arrives, and the address stays in its namespace. But if no controller saw the
+ * holder's deletion, the holder may be about to be restored from a backup. A successor then waits, unless it belongs to
+ * a Service or Gateway.
  */
 function createHasLeftTest({
   view,
@@ -105,7 +105,7 @@ function createHasLeftTest({
     return (
       holder.releasedAt !== undefined &&
       storedStatus(service.entry.object).status.addresses.every((address) => address.ip !== ip) &&
-      !(requestMatcher ??= new AddressRequestMatcher(records, pools)).keepsAddress(service.specOnly, ip)
+      !(requestMatcher ??= new AddressRequestMatcher(records, pools)).keepsAddress(service.withoutStatus, ip)
     );
   };
 }

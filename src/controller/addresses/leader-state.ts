@@ -31,12 +31,12 @@ export interface LeaderState {
   /** The addresses for which the stored record differs from the decided one. */
   readonly unstored: ReadonlySet<IpAddress>;
   /** Why each released address cannot be assigned yet, by address. It is the value for `DesiredStateInput.releases`. */
-  readonly releases: ReadonlyMap<string, string>;
+  readonly releaseBlockers: ReadonlyMap<string, string>;
   /**
    * The addresses that Services and Gateways ask for or have had, beyond those in the specs of their VirtualServices.
    * It is the value for `DesiredStateInput.wantedAddresses`.
    */
-  readonly claims: WantedAddresses;
+  readonly wantedAddresses: WantedAddresses;
   readonly virtualServices: ReadonlyMap<ObjectKey, ServiceState>;
 }
 
@@ -71,7 +71,7 @@ export function mergeStoredAllocations(
   last: LeaderState | undefined,
   nowMs: number,
 ): Allocations {
-  if (last === undefined) return { addresses: firstRecords(view, nowMs), marks: {} };
+  if (last === undefined) return { addresses: buildInitialRecords(view, nowMs), marks: {} };
   const decided = last.allocations.addresses;
   const exists = createExistsTest(view);
   const records: Record<string, VirtualAddressSpec> = {};
@@ -107,7 +107,7 @@ function inAssignedOrder(
   records: AddressRecords,
   assignmentOf: (virtualService: ObjectKey) => Assignment | undefined,
 ): AddressRecords {
-  const listEarlier = (holder: AddressHolder, ip: string): readonly string[] => {
+  const listEarlierAddresses = (holder: AddressHolder, ip: string): readonly string[] => {
     const assignedIps = assignmentOf(objectKey(holder))?.addresses.map((address): string => address.ip) ?? [];
     return assignedIps.slice(0, Math.max(assignedIps.indexOf(ip), 0));
   };
@@ -123,14 +123,14 @@ function inAssignedOrder(
       seen.add(ip);
       stack.push(ip);
       for (const holder of record.holders)
-        for (const earlier of listEarlier(holder, ip)) if (!seen.has(earlier)) stack.push(earlier);
+        for (const earlier of listEarlierAddresses(holder, ip)) if (!seen.has(earlier)) stack.push(earlier);
     }
   }
   return isSameList(Object.keys(ordered), Object.keys(records)) ? records : ordered;
 }
 
 /** Returns a new leader's records: the stored ones, plus addresses that appear only in statuses. */
-function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
+function buildInitialRecords(view: ClusterView, nowMs: number): AddressRecords {
   const { virtualServices, virtualAddresses, addressPools, namespaceLabels, facts } = view;
   const statuses = new Map(
     virtualServices.map(({ entry }) => [entry.key, storedStatus(entry.object).assignment]),
@@ -144,7 +144,7 @@ function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
     nowMs,
   );
   const pools = compilePools(
-    addressPools.map(({ specOnly }) => specOnly),
+    addressPools.map(({ withoutStatus }) => withoutStatus),
     namespaceLabels,
   );
   const adopted = adoptFromStatuses(
@@ -156,9 +156,10 @@ function firstRecords(view: ClusterView, nowMs: number): AddressRecords {
 }
 
 /**
- * A new leader creates records for addresses that only statuses name, and marks them as `adopting`, so that the next
- * leader would complete that work. While any record has that mark, this function gives it to all, since any of them may
- * be stored first. It removes the marks once every record is stored. Returns the same object if nothing changes.
+ * A new leader creates records for the addresses that only statuses name. It marks them as `adopting`, so that the next
+ * leader completes the work if this one fails.
+ * While any record has that mark, this function gives it to all records, because any of them may be stored first. It
+ * removes the marks once every record is stored. Returns the same object if nothing changes.
  */
 export function markAdoption(records: AddressRecords, { virtualAddresses }: ClusterView): AddressRecords {
   if (!Object.values(records).some(({ adopting }) => adopting === true)) return records;
@@ -185,7 +186,7 @@ function releaseUnused(
   nowMs: number,
 ): AddressRecords {
   const releasedAt = formatTime(nowMs);
-  const hasOther = (holder: AddressHolder, ip: IpAddress): boolean => {
+  const hasMovedToOtherAddress = (holder: AddressHolder, ip: IpAddress): boolean => {
     const key = objectKey(holder);
     const { addresses = [] } = assignmentOf(key) ?? {};
     const isRecordedForHolder = (other: IpAddress) =>
@@ -197,7 +198,8 @@ function releaseUnused(
   const released = candidates.flatMap((ip) => {
     const record = records[ip];
     const unused =
-      record?.holders.filter((each) => each.releasedAt === undefined && hasOther(each, ip)) ?? [];
+      record?.holders.filter((each) => each.releasedAt === undefined && hasMovedToOtherAddress(each, ip)) ??
+      [];
     if (record === undefined || unused.length === 0) return [];
     const holders = record.holders.map((each) => (unused.includes(each) ? { ...each, releasedAt } : each));
     return [[ip, { ...record, holders }] as const];

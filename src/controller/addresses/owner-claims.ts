@@ -7,24 +7,23 @@ import type { AddressOwner } from '../stores/address-owner.ts';
  * An address that a Service or Gateway has had or names, but that is not granted to it yet. It is granted once its
  * record (the spec of its VirtualAddress) lists the owner's VirtualService as a holder.
  */
-interface Claim {
+interface AddressRequest {
   readonly owner: AddressOwner;
   readonly ip: IpAddress;
 }
 
 /**
- * Tells which Service or Gateway ("owner") has which address, and which owners claim it. Here, a claim is a request for
- * a whole address, and not for ports. Only claims that a pool admits for the owner's namespace count. Owners are keyed
- * by the `namespace/name` of their VirtualService.
+ * Tells which Service or Gateway ("owner") has which address, and which owners request it. Only requests that a pool
+ * admits for the owner's namespace count. Owners are keyed by the `namespace/name` of their VirtualService.
  */
-export class OwnerClaims {
-  /** All claims, the strongest first. `rankOf` defines that order. */
-  readonly list: readonly Claim[];
+export class OwnerAddressRequests {
+  /** All requests, the strongest first. `precedenceMetadataOf` defines that order. */
+  readonly all: readonly AddressRequest[];
   readonly #records: AddressRecords;
   readonly #pools: Pools;
   readonly #owners: ReadonlyMap<ObjectKey, AddressOwner>;
   readonly #granted = new Map<ObjectKey, IpAddress[]>();
-  readonly #byIp: ReadonlyMap<IpAddress, readonly Claim[]>;
+  readonly #byIp: ReadonlyMap<IpAddress, readonly AddressRequest[]>;
 
   constructor(owners: readonly AddressOwner[], records: AddressRecords, pools: Pools) {
     this.#records = records;
@@ -33,14 +32,14 @@ export class OwnerClaims {
     for (const [ip, { holders }] of Object.entries(records))
       for (const key of holders.filter(({ releasedAt }) => releasedAt === undefined).map(objectKey))
         this.#granted.set(key, [...this.grantedTo(key), ip as IpAddress]);
-    this.list = owners
+    this.all = owners
       .flatMap((owner) =>
-        addressesClaimedBy(owner)
+        addressesRequestedBy(owner)
           .filter((ip) => !this.grantedTo(owner.key).includes(ip) && this.isAdmitted(owner, ip))
-          .map((ip) => ({ owner, ip, metadata: rankOf(owner) })),
+          .map((ip) => ({ owner, ip, metadata: precedenceMetadataOf(owner) })),
       )
       .toSorted(compareByAge);
-    this.#byIp = Map.groupBy(this.list, ({ ip }) => ip);
+    this.#byIp = Map.groupBy(this.all, ({ ip }) => ip);
   }
 
   /**
@@ -61,58 +60,66 @@ export class OwnerClaims {
   }
 
   /**
-   * Whether a Service that is restored from a backup can have its earlier address again. Any other holder or stronger
-   * claimant must claim the address too, and be able to share it.
+   * Whether a Service that is restored from a backup can have its earlier address again. Others may hold that address,
+   * or have a stronger request for it. Each of them must then be a Service or Gateway that wants the address and can
+   * share it with this Service.
    */
   canRestore(owner: AddressOwner, ip: IpAddress): boolean {
     const holders = this.#records[ip]?.holders.map(objectKey) ?? [];
     if (!this.isAdmitted(owner, ip)) return false;
     if (holders.includes(owner.key)) return true;
-    const competitors = this.#strongerClaims({ metadata: rankOf(owner) }, ip).map((claim) => claim.owner.key);
+    const competitors = this.#strongerRequests({ metadata: precedenceMetadataOf(owner) }, ip).map(
+      (request) => request.owner.key,
+    );
     return [...holders, ...competitors].every((key) => {
       const other = this.#owners.get(key);
       return (
-        other !== undefined && addressesClaimedBy(other).includes(ip) && !cannotShareAddress(owner, other)
+        other !== undefined && addressesRequestedBy(other).includes(ip) && !cannotShareAddress(owner, other)
       );
     });
   }
 
   /**
-   * Finds a Service or Gateway for which this VirtualService must wait: one with a stronger claim that has no
+   * Finds a Service or Gateway for which this VirtualService must wait: one that has a stronger request, has no
    * VirtualService yet, and could not share the address. Without the wait, the order in which VirtualServices are
    * written would decide. An invalid Service or Gateway (the state `refused`) counts only if its status has that
    * address.
    */
-  findAwaited(
+  findOwnerToAwait(
     resource: VirtualServiceResource,
     ip: IpAddress,
     exists: (key: ObjectKey) => boolean,
   ): AddressOwner | undefined {
     const user = { namespace: resource.metadata.namespace, ports: resource.spec.ports };
-    return this.#strongerClaims(resource, ip)
+    return this.#strongerRequests(resource, ip)
       .map(({ owner }) => owner)
-      .filter(({ state, published }) => state === 'ours' || (state === 'refused' && published.includes(ip)))
+      .filter(({ state, statusIps }) => state === 'ours' || (state === 'refused' && statusIps.includes(ip)))
       .find((owner) => !exists(owner.key) && cannotShareAddress(user, owner));
   }
 
-  #strongerClaims(than: { readonly metadata: NamespacedMetadata }, ip: IpAddress): readonly Claim[] {
+  #strongerRequests(
+    competitor: { readonly metadata: NamespacedMetadata },
+    ip: IpAddress,
+  ): readonly AddressRequest[] {
     return (this.#byIp.get(ip) ?? []).filter(
-      ({ owner }) => compareByAge({ metadata: rankOf(owner) }, than) < 0,
+      ({ owner }) => compareByAge({ metadata: precedenceMetadataOf(owner) }, competitor) < 0,
     );
   }
 }
 
 /**
- * Returns the addresses in an owner's status (`published`), in its spec (`named`), from before a backup (`assigned`)
- * and in other load balancers' annotations (`hinted`).
+ * Returns the addresses in an owner's status (`statusIps`), in its spec (`requestedIps`), from before a backup (`recordedIps`)
+ * and in other load balancers' annotations (`foreignAddressAnnotation`).
  */
-export function addressesClaimedBy({
-  published,
-  named,
-  assigned,
-  hinted,
+export function addressesRequestedBy({
+  statusIps,
+  requestedIps,
+  recordedIps,
+  foreignAddressAnnotation,
 }: AddressOwner): readonly IpAddress[] {
-  return [...new Set([...published, ...named, ...assigned, ...(hinted?.ips ?? [])])];
+  return [
+    ...new Set([...statusIps, ...requestedIps, ...recordedIps, ...(foreignAddressAnnotation?.ips ?? [])]),
+  ];
 }
 
 type AddressUser = Pick<AddressOwner, 'namespace' | 'ports'>;
@@ -127,19 +134,20 @@ function cannotShareAddress(a: AddressUser, b: AddressUser): boolean {
 
 /**
  * Returns the metadata by which the VirtualService of an owner competes for addresses. The oldest wins, and the time at
- * which the controller happened to write the VirtualService must not matter. So it counts as being as old as its owner,
- * and as older than all others if the owner has its address already, or had it before a backup.
+ * which the controller happened to write the VirtualService must not matter. So the VirtualService gets the creation
+ * time of its owner. If the owner has its address already, or had it before a backup, it gets a time in 1970 and so
+ * beats all others.
  */
-export function rankOf({
+export function precedenceMetadataOf({
   key,
   namespace,
   createdAt,
-  named,
-  published,
-  assigned,
+  requestedIps,
+  statusIps,
+  recordedIps,
 }: AddressOwner): NamespacedMetadata {
-  const stays = (ip: IpAddress): boolean => named.length === 0 || named.includes(ip);
-  const rank = [published, assigned].findIndex((ips) => ips.some(stays));
+  const isStillWanted = (ip: IpAddress): boolean => requestedIps.length === 0 || requestedIps.includes(ip);
+  const rank = [statusIps, recordedIps].findIndex((ips) => ips.some(isStillWanted));
   const creationTimestamp = rank < 0 ? createdAt : `1970-01-01T00:00:0${rank}Z`;
   return { namespace, name: parseObjectKey(key).name, creationTimestamp };
 }

@@ -56,7 +56,7 @@ export class AddressRecordWriter {
    * field.
    */
   isStored(ip: IpAddress): boolean {
-    const known = this.#known(virtualAddressName(ip))?.spec;
+    const known = this.#findKnownRecord(virtualAddressName(ip))?.spec;
     const decided = this.#options.decidedRecords()[ip];
     const withoutLastPool = (spec: typeof known) => spec && { ...spec, lastPool: 0 };
     return known === decided || isEqualJson(withoutLastPool(known), withoutLastPool(decided));
@@ -66,10 +66,10 @@ export class AddressRecordWriter {
   async write(name: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const ip = addressOfName(name);
     const spec = ip && this.#options.decidedRecords()[ip];
-    const known = this.#known(name);
+    const known = this.#findKnownRecord(name);
     const { rejections } = this.#options;
     if (isEqualJson(spec, known?.spec)) {
-      rejections.note(name, undefined);
+      rejections.recordOutcome(name, undefined);
       return { kind: 'done' };
     }
     try {
@@ -79,12 +79,13 @@ export class AddressRecordWriter {
         this.#written.set(name, { ...known, spec });
       }
     } catch (error) {
-      if (isKubeError(error) && error.isRejection) rejections.note(name, error);
+      // `isRejection` means that a missing permission, a quota, a policy or a webhook has stopped the write.
+      if (isKubeError(error) && error.isRejection) rejections.recordOutcome(name, error);
       if (!isKubeError(error, 'LVS_KUBE_CONFLICT') && !isKubeError(error, 'LVS_KUBE_NOT_FOUND')) throw error;
       this.#written.delete(name);
       return { kind: 'again', afterMs: conflictRetryMs };
     }
-    rejections.note(name, undefined);
+    rejections.recordOutcome(name, undefined);
     for (const holder of spec?.holders ?? []) this.#options.onStored(objectKey(holder));
     return { kind: 'done' };
   }
@@ -110,7 +111,7 @@ export class AddressRecordWriter {
   }
 
   /** Returns the newer of our own write and the store's entry. */
-  #known(name: string): KnownRecord | undefined {
+  #findKnownRecord(name: string): KnownRecord | undefined {
     const entry = this.#options.store.entry(name);
     const written = this.#written.get(name);
     const stored = entry && { ...entry, spec: entry.object.spec };

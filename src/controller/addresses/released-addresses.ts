@@ -17,8 +17,9 @@ export interface ReleaseInput {
   /** Wall clock. */
   readonly nowMs: number;
   /**
-   * The address records (specs of VirtualAddress objects) of the last decision. If a holder in any other record no
-   * longer exists, the resource version of its deletion is unknown.
+   * The address records (specs of VirtualAddress objects) that the controller had at its last decision. A holder is a
+   * VirtualService that a record lists. If a holder has been deleted and its record is not among these, the resource
+   * version of the deletion is unknown.
    */
   readonly lastRecords: AddressRecords;
   /**
@@ -27,8 +28,8 @@ export interface ReleaseInput {
    */
   readonly hasAddress: (holder: AddressHolder, ip: IpAddress) => boolean | undefined;
   /**
-   * Whether the holder's Service had the address before or asks for it, so that a conflict with another host must not
-   * move the holder to another address.
+   * Whether the holder's Service had the address before or asks for it. The holder must then keep the address even if
+   * it conflicts with another host.
    */
   readonly isPinned: (holder: AddressHolder, ip: IpAddress) => boolean;
 }
@@ -50,14 +51,14 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
   const { view, nowMs, lastRecords, hasAddress, isPinned } = input;
   let services: ReadonlyMap<ObjectKey, ServiceStatusSummary> | undefined;
   const now = formatTime(nowMs);
-  const dueMs: number[] = [];
+  const wakeTimesMs: number[] = [];
   const updateHolder = (
     ip: string,
     record: VirtualAddressSpec,
     stored: AddressHolder,
   ): AddressHolder | undefined => {
     // A release time in the future comes from a clock that was ahead, and would reserve the address for too long.
-    const isInFuture = stored.releasedAt !== undefined && releasedMs(stored) > nowMs;
+    const isInFuture = stored.releasedAt !== undefined && releasedAtMs(stored) > nowMs;
     const holder = isInFuture ? { ...stored, releasedAt: now } : stored;
     const isStillHeld = hasAddress(holder, ip as IpAddress);
     if (isStillHeld === true && holder.since !== undefined && holder.served === true) return holder;
@@ -73,7 +74,7 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
     // `releasedVersion` is the resource version that directors must reach before they stop serving the address.
     const needsReleasedVersion = holder.releasedVersion === undefined && service !== undefined && !isInStatus;
     if (holder.releasedAt === undefined || needsReleasedVersion) {
-      dueMs.push(nowMs);
+      wakeTimesMs.push(nowMs);
       const { releasedAt = now } = holder;
       const version = service?.resourceVersion ?? (lastRecords[ip] === undefined ? undefined : view.version);
       return {
@@ -84,10 +85,10 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
     }
     if (isInStatus) return holder;
     const keptUntilMs =
-      isStillHeld === false && !hasUnknownVersion(holder, view) ? 0 : keptUntil(holder, record, view);
-    if (nowMs < keptUntilMs) dueMs.push(keptUntilMs);
+      isStillHeld === false && !hasUnknownVersion(holder, view) ? 0 : reservedUntilMs(holder, record, view);
+    if (nowMs < keptUntilMs) wakeTimesMs.push(keptUntilMs);
     else if (servingDirectors(ip, holder, view).length === 0) {
-      dueMs.push(nowMs);
+      wakeTimesMs.push(nowMs);
       return undefined;
     }
     return holder;
@@ -99,7 +100,7 @@ export function releaseAddresses(records: AddressRecords, input: ReleaseInput): 
       holders.length === record.holders.length && holders.every((holder, i) => holder === record.holders[i]);
     if (!isSame) changed.set(ip, { ...record, holders });
   }
-  const wakeAtMs = dueMs.length === 0 ? undefined : Math.min(...dueMs);
+  const wakeAtMs = wakeTimesMs.length === 0 ? undefined : Math.min(...wakeTimesMs);
   if (changed.size === 0) return { records, wakeAtMs };
   const all = Object.entries({ ...records, ...Object.fromEntries(changed) });
   return { records: Object.fromEntries(all.filter(([, { holders }]) => holders.length > 0)), wakeAtMs };
@@ -139,7 +140,7 @@ export function describeReleases(
     const [holder] = record.holders;
     if (holder === undefined || record.holders.some(({ releasedAt }) => releasedAt === undefined)) continue;
     const formerHolderText = `${ip} belonged to VirtualService ${objectKey(holder)}`;
-    const keptUntilMs = keptUntil(holder, record, view);
+    const keptUntilMs = reservedUntilMs(holder, record, view);
     const directors = servingDirectors(ip, holder, view);
     const isKept = nowMs < keptUntilMs && !(services ??= summarizeStatuses(view)).has(objectKey(holder));
     releases.set(
@@ -191,20 +192,22 @@ function adviceForDeadDirector(directors: readonly string[]): string {
   );
 }
 
-function releasedMs({ releasedAt = '' }: AddressHolder): number {
+function releasedAtMs({ releasedAt = '' }: AddressHolder): number {
   return Date.parse(releasedAt);
 }
 
 /**
- * Returns the time until which a released address stays reserved. If no controller saw the deletion, the default period
- * is the minimum, for two reasons. The VirtualService may be about to be restored from a backup, like its record. And
- * the resource version that directors must reach is unknown, but all of them reach it within that period.
+ * Returns the time until which a released address stays reserved. If no controller saw the deletion of its
+ * VirtualService, the address stays reserved for at least the default period, for two reasons. First, the record may
+ * have been restored from a backup, and the VirtualService may follow. Second, the resource version that directors must
+ * reach is unknown, but all of them reach it within that period.
  */
-function keptUntil(holder: AddressHolder, { pool }: VirtualAddressSpec, view: ClusterView): number {
-  const spec = view.addressPools.find(({ specOnly }) => specOnly.metadata.name === pool)?.specOnly.spec;
+function reservedUntilMs(holder: AddressHolder, { pool }: VirtualAddressSpec, view: ClusterView): number {
+  const spec = view.addressPools.find(({ withoutStatus }) => withoutStatus.metadata.name === pool)
+    ?.withoutStatus.spec;
   const seconds = spec?.keepReleasedSeconds ?? defaultKeepReleasedSeconds;
   const minSeconds = hasUnknownVersion(holder, view) ? defaultKeepReleasedSeconds : 0;
-  return releasedMs(holder) + Math.max(seconds, minSeconds) * 1000;
+  return releasedAtMs(holder) + Math.max(seconds, minSeconds) * 1000;
 }
 
 /**

@@ -18,8 +18,8 @@ export interface ChartObjects {
   /** The objects that Helm itself creates. */
   readonly byHelm: readonly KubeObject[];
   /**
-   * The objects that the controller must create, because the revision also brought their CRD and so its manifest lacks
-   * them.
+   * The objects that the controller must create. The revision that lists them also brought their CRD, and so Helm's
+   * manifest of that revision cannot contain them.
    */
   readonly byController: readonly KubeObject[];
   /** The uids of the objects that a Helm hook of 0.3.0 or earlier has created for the previous revision. */
@@ -31,13 +31,13 @@ export interface ChartApply {
   readonly object: KubeObject;
   readonly fieldManager: string;
   /** A merge patch to send first. */
-  readonly preparation?: object | undefined;
+  readonly preliminaryPatch?: object | undefined;
 }
 
 /** An apply that makes a pool the user's, so that it stays although the chart's values no longer list it. */
 export interface PoolHandover extends ChartApply {
   /** If the pool is a default pool, the apply that sets `default: false`. It is sent first. */
-  readonly demotion: ChartApply | undefined;
+  readonly unsetDefault: ChartApply | undefined;
 }
 
 export interface ChartChanges {
@@ -58,11 +58,12 @@ const checksumAnnotation = `${apiGroup}/values-checksum`;
 const uidAnnotation = `${apiGroup}/values-uid`;
 
 /**
- * The field manager under which the controller marks objects as the chart's. As a second owner beside Helm, it keeps
- * these annotations through a rollback to 0.3.0, which may be followed by a rollback to revision 1.
+ * The field manager under which the controller marks objects as the chart's, by annotations. As their second owner
+ * beside Helm, it keeps these annotations through a rollback to release 0.3.0, which may be followed by a rollback to
+ * Helm revision 1.
  */
 const markManager = 'lvs-chart';
-const marks = { [resourcePolicyAnnotation]: 'keep', [fromValuesAnnotation]: 'true' };
+const chartMarkAnnotations = { [resourcePolicyAnnotation]: 'keep', [fromValuesAnnotation]: 'true' };
 
 /**
  * The field manager that sets `helm.sh/resource-policy: keep` on behalf of the user, on each pool that is still in use.
@@ -91,8 +92,8 @@ export function planChartChanges(
       (object) => findIn(listed, object) === undefined && isOfChart(object, chart) && !isKeptByUser(object),
     );
   const staying = stored.filter((object) => findIn(listed, object) !== undefined);
-  const isComplete = staying.length === listed.length;
-  const dueForRemoval = isComplete ? removed : [];
+  const areAllListedStored = staying.length === listed.length;
+  const dueForRemoval = areAllListedStored ? removed : [];
   const poolsInUse = dueForRemoval.filter((object) => hasAddressesInUse(object, staying, records));
   return {
     applies: listed
@@ -100,13 +101,13 @@ export function planChartChanges(
       .flatMap((object) => appliesFor(object, findIn(stored, object))),
     deletions: dueForRemoval.filter((object) => !poolsInUse.includes(object)),
     handovers: poolsInUse.map((pool) => ({
-      ...asUser(pool, {
+      ...handoverApply(pool, {
         [resourcePolicyAnnotation]: 'keep',
         [removedFromValuesAnnotation]: describeRemovedChartPool(pool.metadata.name, false),
       }),
-      demotion: fieldsOf(pool['spec'])['default'] === true ? endDefault(pool) : undefined,
+      unsetDefault: fieldsOf(pool['spec'])['default'] === true ? unsetDefaultApply(pool) : undefined,
     })),
-    isWaiting: !isComplete && removed.length > 0,
+    isWaiting: !areAllListedStored && removed.length > 0,
   };
 }
 
@@ -115,10 +116,10 @@ export function planChartChanges(
  * the field of another manager when the pool returns to the values. It empties the checksum, so that the pool is then
  * applied again.
  */
-function endDefault({ metadata, spec }: KubeObject): ChartApply {
+function unsetDefaultApply({ metadata, spec }: KubeObject): ChartApply {
   const { name, resourceVersion, labels } = metadata;
   const chartAnnotations = Object.entries(fieldsOf(metadata['annotations'])).filter(
-    ([key]) => key.startsWith('meta.helm.sh/') || key in marks,
+    ([key]) => key.startsWith('meta.helm.sh/') || key in chartMarkAnnotations,
   );
   const annotations = { ...Object.fromEntries(chartAnnotations), [checksumAnnotation]: '' };
   const object = {
@@ -131,7 +132,7 @@ function endDefault({ metadata, spec }: KubeObject): ChartApply {
 }
 
 /** Returns an apply under `handoverManager`. Without annotations, it gives up those that this manager has set. */
-function asUser({ metadata: { name } }: KubeObject, annotations?: object): ChartApply {
+function handoverApply({ metadata: { name } }: KubeObject, annotations?: object): ChartApply {
   const object = { apiVersion, kind: 'AddressPool', metadata: { name, annotations } };
   return { object, fieldManager: handoverManager };
 }
@@ -147,17 +148,17 @@ function appliesFor(object: KubeObject, stored: KubeObject | undefined): readonl
     // An apply removes only the fields that no other manager owns. So Helm's field manager first takes over those that
     // Flux or a client-side Helm has written.
     const managedFields = uniteHelmFields(stored);
-    const preparation = managedFields && { metadata: { resourceVersion, managedFields } };
-    applies.push({ object, fieldManager: helmManager, preparation });
+    const preliminaryPatch = managedFields && { metadata: { resourceVersion, managedFields } };
+    applies.push({ object, fieldManager: helmManager, preliminaryPatch });
   }
-  if (!isMarked(stored) || annotationOf(stored, uidAnnotation) !== uid) {
-    const annotations = { ...marks, [uidAnnotation]: uid };
+  if (!isMarkedByController(stored) || annotationOf(stored, uidAnnotation) !== uid) {
+    const annotations = { ...chartMarkAnnotations, [uidAnnotation]: uid };
     const marked = { ...object, metadata: { name, annotations }, spec: undefined };
     applies.push({ object: marked, fieldManager: markManager });
   }
   // A pool that returns to the values is the chart's again.
   if (managedFieldsOf(stored).some(({ manager }) => manager === handoverManager))
-    applies.push(asUser(stored));
+    applies.push(handoverApply(stored));
   return applies;
 }
 
@@ -169,7 +170,7 @@ function isOfChart(object: KubeObject, { fromHook }: ChartObjects): boolean {
   return (
     (annotationOf(object, fromValuesAnnotation) === 'true' ||
       fromHook.includes(String(object.metadata.uid))) &&
-    (isMarked(object) || managedFieldsOf(object).some(isOfHelm)) &&
+    (isMarkedByController(object) || managedFieldsOf(object).some(isOfHelm)) &&
     !isCopy(object)
   );
 }
@@ -212,6 +213,6 @@ function annotationOf({ metadata }: KubeObject, name: string): unknown {
   return fieldsOf(metadata['annotations'])[name];
 }
 
-function isMarked(object: KubeObject): boolean {
+function isMarkedByController(object: KubeObject): boolean {
   return managedFieldsOf(object).some(({ manager }) => manager === markManager);
 }

@@ -39,9 +39,9 @@ export interface ChartReconciler {
 }
 
 /**
- * Completes Helm's work on the AddressPools and BGPPeers of the chart's values, now and whenever their list changes.
- * Returns after the first attempt, so that the first statuses of an installation do not report a missing pool. That is
- * before the election, so every replica does this work, and all write the same.
+ * Creates and deletes the AddressPools and BGPPeers of the chart's values where Helm cannot, now and whenever their
+ * list changes. Returns after the first attempt, so that the first statuses of an installation do not report a missing
+ * pool. This runs before the leader election, so every replica does it, and all write the same objects.
  */
 export async function followChart(options: FollowChartOptions): Promise<ChartReconciler> {
   const { connection, logger, configMap } = options;
@@ -69,8 +69,8 @@ export async function followChart(options: FollowChartOptions): Promise<ChartRec
       await tryEach(steps, (step) => step());
       lastFailure = undefined;
       firstAttempt.resolve();
-      // With `isWaiting`, deletions are held back until all listed objects exist, because a missing one may be a
-      // renamed one.
+      // `isWaiting` means that deletions are held back until all listed objects exist. A missing object may be the new
+      // name of one that would be deleted.
       return isWaiting ? { kind: 'again', afterMs: 1000 } : { kind: 'done' };
     },
     onFailure: (_key, error) => {
@@ -132,14 +132,18 @@ async function remove({ connection, logger }: FollowChartOptions, object: KubeOb
 
 async function handOver({ connection, logger }: FollowChartOptions, handover: PoolHandover): Promise<void> {
   // A default pool first gets `default: false` (its demotion).
-  if (handover.demotion !== undefined) await apply(connection.client, handover.demotion);
+  if (handover.unsetDefault !== undefined) await apply(connection.client, handover.unsetDefault);
   await apply(connection.client, handover);
   const { name } = handover.object.metadata;
   logger.warn('kept an AddressPool', { name, reason: describeRemovedChartPool(name, false) });
 }
 
-async function apply(client: KubeClient, { object, fieldManager, preparation }: ChartApply): Promise<void> {
-  if (preparation !== undefined) await client.mergePatch(typeOf(object), object.metadata, preparation);
+async function apply(
+  client: KubeClient,
+  { object, fieldManager, preliminaryPatch }: ChartApply,
+): Promise<void> {
+  if (preliminaryPatch !== undefined)
+    await client.mergePatch(typeOf(object), object.metadata, preliminaryPatch);
   await client.apply(typeOf(object), object, { fieldManager });
 }
 

@@ -7,23 +7,27 @@ import type { KubeObject } from '#kube';
  * Whether a service or a floating IP depends on an AddressPool that the Helm values no longer list. An address does not
  * count if a newer pool has taken it over, as in a rename, or if it was allocated from another pool. Pure.
  *
- * @param staying the pools that the values still list
+ * @param remainingPools the pools that the values still list
  * @param records all VirtualAddresses
  */
 export function hasAddressesInUse(
   pool: KubeObject,
-  staying: readonly KubeObject[],
+  remainingPools: readonly KubeObject[],
   records: readonly KubeObject[],
 ): boolean {
-  const floating = staying.flatMap((other) => rangesOf(other, 'floatingAddresses')).map(({ first }) => first);
+  const floating = remainingPools
+    .flatMap((other) => rangesOf(other, 'floatingAddresses'))
+    .map(({ first }) => first);
   if (rangesOf(pool, 'floatingAddresses').some(({ first }) => !floating.includes(first))) return true;
   const poolRanges = rangesOf(pool, 'addresses');
-  const takenOver = staying
+  const takenOver = remainingPools
     .filter(
       ({ metadata }) => String(metadata['creationTimestamp']) > String(pool.metadata['creationTimestamp']),
     )
     .flatMap((other) => rangesOf(other, 'addresses'));
-  const rangesByPool = new Map(staying.map((other) => [other.metadata.name, rangesOf(other, 'addresses')]));
+  const rangesByPool = new Map(
+    remainingPools.map((other) => [other.metadata.name, rangesOf(other, 'addresses')]),
+  );
   return records.some(({ metadata, spec }) => {
     const ip = addressOfName(metadata.name);
     const isIn = (ranges: readonly IpRange[] = []): boolean =>

@@ -19,7 +19,7 @@ export interface AbsenceCause {
 }
 
 /** The reasons that only the controller writes into a Director's status. Directors use different ones. */
-const reasons: readonly string[] = [
+const absenceReasons: readonly string[] = [
   'ImageNotPulled',
   'Crashing',
   'NotStarted',
@@ -33,7 +33,7 @@ const reasons: readonly string[] = [
 /** Whether the controller wrote that this director does not work, and the director has not written since. */
 export function isMarkedAbsent(director: DirectorResource): boolean {
   const ready = readDirectorStatus(director).conditions.find(({ type }) => type === 'Ready');
-  return ready !== undefined && reasons.includes(ready.reason);
+  return ready !== undefined && absenceReasons.includes(ready.reason);
 }
 
 /** Returns a message that says what is wrong and what to do. */
@@ -76,8 +76,9 @@ export function absentConditions(
   { reason, message }: { readonly reason: Reason; readonly message: string },
 ): readonly UndatedCondition[] {
   const isCertainlyDown = reason !== 'NodeNotReady' && reason !== 'Silent';
-  // The conditions Warnings, Reconciling and Stalled (`isProgressCondition`), which exist only at times, are dropped,
-  // because a director of 0.3.0 cannot remove a condition in which the controller owns a field.
+  // The conditions Warnings, Reconciling and Stalled (`isProgressCondition`) exist only at times, so they are dropped
+  // instead of marked Unknown. Otherwise the controller would own a field in them, and a director of 0.3.0 could not
+  // remove them.
   const others = stored.filter(
     (condition) =>
       condition.type !== 'Ready' && condition.type !== 'Warnings' && !isProgressCondition(condition),

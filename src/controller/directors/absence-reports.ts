@@ -42,7 +42,7 @@ export class AbsenceReports {
 
   /** @returns the names of the Directors that are not marked as absent yet */
   update(absent: readonly AbsentDirector[]): readonly string[] {
-    if (absent !== this.#absent) this.#announce(absent);
+    if (absent !== this.#absent) this.#reportChanges(absent);
     this.#absent = absent;
     return absent.flatMap(({ node, reason }) => (this.#isReported(node, reason) ? [] : [node]));
   }
@@ -79,12 +79,12 @@ export class AbsenceReports {
     );
   }
 
-  #announce(absent: readonly AbsentDirector[]): void {
+  #reportChanges(absent: readonly AbsentDirector[]): void {
     const { recorder, logger } = this.#options;
     for (const { node, reason, message } of absent) {
       if (this.#absent.some((known) => known.node === node && known.reason === reason)) continue;
       logger.warn('a node has no working director', { node, reason, detail: message });
-      const regarding = this.#subject(node);
+      const regarding = this.#findEventObject(node);
       if (regarding !== undefined)
         recorder.record({ regarding, type: 'Warning', reason, action: 'Watch', note: message });
     }
@@ -93,7 +93,7 @@ export class AbsenceReports {
   }
 
   /** Returns the object on which to record an event: the Director, or else its node. */
-  #subject(name: string): ObjectReference | undefined {
+  #findEventObject(name: string): ObjectReference | undefined {
     const { directors, nodes } = this.#options;
     const director = directors.entry(name);
     if (director !== undefined) return { apiVersion, kind: directorType.kind, name, uid: director.uid };

@@ -62,17 +62,17 @@ interface TrackedFault {
   /** When the director started running again after a crash. */
   readonly runningSinceMs: number | undefined;
   /** The resource version of the Director. A newer one proves that the director works. */
-  readonly version: string | undefined;
+  readonly directorVersion: string | undefined;
   /** Whether the controller has marked the Director object as absent in its conditions. */
-  readonly isMarked: boolean;
+  readonly hasAbsenceMark: boolean;
   /**
    * The kind of fault that the director has disproved by overwriting the controller's mark in its status. That fault is
    * not reported again while it lasts.
    */
-  readonly refuted: AbsenceCause['kind'] | undefined;
+  readonly refutedKind: AbsenceCause['kind'] | undefined;
 }
 
-const kinds: readonly ProgrammedKind[] = [
+const programmedKinds: readonly ProgrammedKind[] = [
   'virtualServices',
   'realServers',
   'realServerSlices',
@@ -86,7 +86,7 @@ const kinds: readonly ProgrammedKind[] = [
 export class AbsentDirectors {
   readonly #stores: DirectorStores;
   #faults: ReadonlyMap<string, TrackedFault> = new Map();
-  #last: readonly AbsentDirector[] = [];
+  #lastAbsent: readonly AbsentDirector[] = [];
   #hasChecked = false;
 
   constructor(stores: DirectorStores) {
@@ -113,7 +113,7 @@ export class AbsentDirectors {
       const tracked = this.#trackFault(node, { entry, pods: nodePods, nowMs });
       if (tracked === undefined) continue;
       faults.set(name, tracked);
-      if (tracked.refuted === tracked.fault.kind) continue;
+      if (tracked.refutedKind === tracked.fault.kind) continue;
       const { fault, sinceMs, runningSinceMs } = tracked;
       const dueMs = sinceMs + gracePeriodFor(fault, entry !== undefined);
       if (dueMs > nowMs) deadlinesMs.push(dueMs);
@@ -129,9 +129,9 @@ export class AbsentDirectors {
     this.#faults = faults;
     this.#hasChecked = true;
     absent.sort((a, b) => compareText(a.node, b.node));
-    if (!isEqualJson(absent, this.#last)) this.#last = absent;
+    if (!isEqualJson(absent, this.#lastAbsent)) this.#lastAbsent = absent;
     return {
-      absent: this.#last,
+      absent: this.#lastAbsent,
       wakeInMs: deadlinesMs.length === 0 ? undefined : Math.min(...deadlinesMs) - nowMs,
     };
   }
@@ -150,34 +150,42 @@ export class AbsentDirectors {
     const isCrashLooping = runningSinceMs !== undefined && nowMs - runningSinceMs < recoveredMs;
     const detected = isCrashLooping ? before?.fault : this.#findFault(node, observation);
     if (detected === undefined) return undefined;
-    const isMarked = entry !== undefined && isMarkedAbsent(entry.object);
-    const hasOverwrittenMark = before?.refuted === detected.kind || (before?.isMarked === true && !isMarked);
+    const hasAbsenceMark = entry !== undefined && isMarkedAbsent(entry.object);
+    const hasOverwrittenMark =
+      before?.refutedKind === detected.kind || (before?.hasAbsenceMark === true && !hasAbsenceMark);
     // A director can disprove `NodeNotReady` and `NoPod` by writing, because it may outlive its kubelet or run as a
     // service of its host. It disproves `Silent` (not reporting the newest objects) only if its status names a fault.
     const isRefutable =
       detected.kind === 'Silent' ? reportsFault(entry) : ['NodeNotReady', 'NoPod'].includes(detected.kind);
-    const refuted = hasOverwrittenMark && isRefutable ? detected.kind : undefined;
+    const refutedKind = hasOverwrittenMark && isRefutable ? detected.kind : undefined;
     // A director's write refutes only the fault that was marked. It may still fall silent, or lose its node.
-    const found: AbsenceCause =
-      refuted !== undefined && this.#isBehind(entry) ? { kind: 'Silent' } : detected;
-    const wasRefuted = before !== undefined && before.refuted === before.fault.kind;
+    const currentFault: AbsenceCause =
+      refutedKind !== undefined && this.#isReportOutdated(entry) ? { kind: 'Silent' } : detected;
+    const wasRefuted = before !== undefined && before.refutedKind === before.fault.kind;
     // A new fault after a disproved one gets a grace period of its own, so the earlier record is dropped.
-    const last = wasRefuted && before.fault.kind !== found.kind ? undefined : before;
+    const continuedFault = wasRefuted && before.fault.kind !== currentFault.kind ? undefined : before;
     // A write by a silent director that is not marked yet restarts its grace period.
-    const hasReported = found.kind === 'Silent' && !isMarked && last?.version !== entry?.resourceVersion;
-    // A director that has never run has no object to mark, so only the statuses of the VirtualServices show that the
-    // previous leader has found it absent.
+    const hasReported =
+      currentFault.kind === 'Silent' &&
+      !hasAbsenceMark &&
+      continuedFault?.directorVersion !== entry?.resourceVersion;
+    // A director that has never run has no Director object that could be marked as absent. So only the statuses of the
+    // VirtualServices show that the previous leader has found it absent.
     const isOverdue =
-      isMarked || (entry === undefined && !this.#hasChecked && this.#stores.isAbsenceReported());
+      hasAbsenceMark || (entry === undefined && !this.#hasChecked && this.#stores.isAbsenceReported());
     return {
       // Keep the first description, because the kubelet's message changes with each attempt.
-      fault: last?.fault.kind === found.kind ? last.fault : found,
+      fault: continuedFault?.fault.kind === currentFault.kind ? continuedFault.fault : currentFault,
       // If the Director is already marked, the previous leader has waited out the grace period.
-      sinceMs: isOverdue ? Number.NEGATIVE_INFINITY : hasReported ? nowMs : (last?.sinceMs ?? nowMs),
+      sinceMs: isOverdue
+        ? Number.NEGATIVE_INFINITY
+        : hasReported
+          ? nowMs
+          : (continuedFault?.sinceMs ?? nowMs),
       runningSinceMs: isCrashLooping ? runningSinceMs : undefined,
-      version: entry?.resourceVersion,
-      isMarked,
-      refuted,
+      directorVersion: entry?.resourceVersion,
+      hasAbsenceMark,
+      refutedKind,
     };
   }
 
@@ -191,14 +199,14 @@ export class AbsentDirectors {
       const { kind, detail } = pod.trouble ?? { kind: 'NotStarted' };
       return { kind, pod, detail };
     }
-    return this.#isBehind(entry) ? { kind: 'Silent', pod } : undefined;
+    return this.#isReportOutdated(entry) ? { kind: 'Silent', pod } : undefined;
   }
 
   /** Whether objects have changed since the last report of the director. */
-  #isBehind(entry: StoreEntry<DirectorResource> | undefined): boolean {
+  #isReportOutdated(entry: StoreEntry<DirectorResource> | undefined): boolean {
     // `programmedThrough` has, for each kind, the resource version that the director has applied.
     const programmedVersions = entry && statusOfDirector(entry.object).programmedThrough;
-    return kinds.some((kind) => {
+    return programmedKinds.some((kind) => {
       const reached = programmedVersions?.[kind];
       return reached === undefined || compareVersions(reached, this.#stores[kind].changedVersion) < 0;
     });

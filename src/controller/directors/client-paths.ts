@@ -12,7 +12,7 @@ export interface ClientPaths {
   /** The directors that get none of the clients, because other directors get them all. */
   readonly standbys: ReadonlySet<string>;
   /** Whether each VIP is on a VRRP master among the given directors, so that no other host gets its clients. */
-  readonly isHeld: boolean;
+  readonly isHeldByMaster: boolean;
   /** Whether one of the VIPs is on none of the given directors. */
   readonly isOrphaned: boolean;
   /**
@@ -23,7 +23,7 @@ export interface ClientPaths {
 }
 
 /** The result if nothing is known: every director may get clients. */
-export const unknownPaths: ClientPaths = { standbys: new Set(), isHeld: false, isOrphaned: false };
+export const unknownPaths: ClientPaths = { standbys: new Set(), isHeldByMaster: false, isOrphaned: false };
 
 /**
  * Finds out from the directors' roles for each VIP which of them get a service's clients.
@@ -47,7 +47,7 @@ export function findClientPaths(
   const standbys = directors.filter((_, at) => byVip.every((roles) => getsNoClients(roles[at])));
   return {
     standbys: new Set(standbys.map(({ name }) => name)),
-    isHeld: byVip.every((roles) => roles.includes('Master')),
+    isHeldByMaster: byVip.every((roles) => roles.includes('Master')),
     isOrphaned: false,
   };
 }

@@ -3,7 +3,7 @@ import { directorLabel, isDirectorNode, nodeType, type NodeRecord } from '#clust
 import { isKubeError, type KubeClient, type ReadableStore, type WorkResult } from '#kube';
 
 /** Marks a director label that the controller has set, and may therefore remove. */
-export const selectedLabel = 'networking.lvs-operator.io/director-by-selector';
+export const bySelectorLabel = 'networking.lvs-operator.io/director-by-selector';
 
 interface Requirement {
   readonly key: string;
@@ -25,7 +25,7 @@ export function parseNodeSelector(text: string): NodeSelector | undefined {
   const requirements: Requirement[] = [];
   for (const part of text.split(',')) {
     const [, negatedKey, key = negatedKey, operator, value] = requirementPattern.exec(part.trim()) ?? [];
-    if (key === undefined || key === directorLabel || key === selectedLabel) return undefined;
+    if (key === undefined || key === directorLabel || key === bySelectorLabel) return undefined;
     requirements.push({ key, value, isNegated: negatedKey !== undefined || operator === '!=' });
   }
   return requirements;
@@ -41,9 +41,9 @@ export function labelChanges(
     ({ key, value, isNegated }) =>
       (Object.hasOwn(labels, key) && (value === undefined || labels[key] === value)) !== isNegated,
   );
-  if (isSelected ? isDirectorNode(node) : !Object.hasOwn(labels, selectedLabel)) return undefined;
+  if (isSelected ? isDirectorNode(node) : !Object.hasOwn(labels, bySelectorLabel)) return undefined;
   const value = isSelected ? '' : null;
-  return { [directorLabel]: value, [selectedLabel]: value };
+  return { [directorLabel]: value, [bySelectorLabel]: value };
 }
 
 export interface DirectorLabelsOptions {

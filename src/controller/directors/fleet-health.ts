@@ -36,7 +36,7 @@ export interface RealServerHealth {
 /** The health reports of all serving directors (the fleet), by RealServer. */
 export class FleetHealth {
   /** The number of directors that serve, are not in maintenance and have reported. */
-  readonly directors: number;
+  readonly directorCount: number;
   /** What directors have rejected of each RealServer, and what they warn of. */
   readonly problems = new Map<ObjectKey, readonly Problem[]>();
   readonly #realServers = new Map<ObjectKey, RealServerHealth>();
@@ -47,7 +47,7 @@ export class FleetHealth {
       ({ isServing, isInMaintenance, programmedThrough }) =>
         isServing && !isInMaintenance && programmedThrough !== undefined,
     );
-    this.directors = serving.length;
+    this.directorCount = serving.length;
     for (const object of new Set(serving.flatMap(({ problems }) => [...(problems?.keys() ?? [])])))
       if (object.startsWith('RealServer '))
         this.problems.set(keyOfObjectRef(object), reportedProblems(serving, object));
@@ -67,19 +67,21 @@ export class FleetHealth {
     }
   }
 
-  realServerOf(key: ObjectKey): RealServerHealth | undefined {
+  healthOf(key: ObjectKey): RealServerHealth | undefined {
     return this.#realServers.get(key);
   }
 
   /**
-   * Whether no director sends clients to this address and port of a RealServer, because of its health check. A failed
-   * check `isIgnored` if so few servers are up that the server gets clients anyway.
+   * Whether no director sends clients to this address and port of a RealServer, because of its health check. An ignored
+   * failure does not count: so few servers are up that the server gets clients anyway.
    */
   isDown(key: ObjectKey, server: string): boolean {
     const failed = this.#realServers
       .get(key)
       ?.checks.filter((check) => check.server === server && !check.isIgnored);
-    return failed !== undefined && new Set(failed.map(({ director }) => director)).size === this.directors;
+    return (
+      failed !== undefined && new Set(failed.map(({ director }) => director)).size === this.directorCount
+    );
   }
 
   /** Returns the RealServers that have failing addresses. */

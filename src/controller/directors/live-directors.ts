@@ -45,7 +45,7 @@ export interface FailedCheck {
 /** The state of a director that exists, as far as the controller needs it. */
 export interface LiveDirector {
   readonly name: string;
-  /** False if the node is no longer a director node. It need not serve, but may still hold addresses. */
+  /** Whether its node is still a director node. If not, the director need not serve, but may still hold addresses. */
   readonly isServing: boolean;
   /** It is in maintenance and takes no new clients. It is not waited for, and its health reports are ignored. */
   readonly isInMaintenance: boolean;
@@ -62,7 +62,7 @@ export interface LiveDirector {
   readonly isReleasingTruncated: boolean;
   /** Addresses that other hosts of its network have. */
   readonly addressesInUse: DirectorStatus['addressesInUse'];
-  /** The number of VIPs that it holds, claimed or not, or undefined if unknown. */
+  /** The number of VIPs that it holds, including those in `releasing`, or undefined if unknown. */
   readonly boundVips: number | undefined;
   /**
    * The VirtualServices with failing servers on this director, by `namespace/name`, each with the worst state of its
@@ -207,7 +207,10 @@ function readFault({ type, status, reason }: Condition): readonly DirectorFault[
   return reason === 'ConntrackFull' || (type === 'Ready' && reason === 'NoElection') ? [reason] : [];
 }
 
-/** Returns what directors report about an object, and each problem once, with the names of those that report it. */
+/**
+ * Returns the problems that directors report about an object. Each appears once, and its message names the directors
+ * that report it.
+ */
 export function reportedProblems(directors: readonly LiveDirector[], object: string): readonly Problem[] {
   const all = directors.flatMap(
     ({ name, problems }) => problems?.get(object)?.map((problem) => ({ ...problem, name })) ?? [],

@@ -48,7 +48,7 @@ export interface ProgrammingQuery {
   /** `formatObjectRef` of the VirtualService. */
   readonly object: string;
   /** Undefined until the addresses and ports of the service are written to its status. */
-  readonly needed: NeededVersions | undefined;
+  readonly neededVersions: NeededVersions | undefined;
   /**
    * Whether all directors have programmed this version before. A new director that has not reported yet is then
    * ignored. Otherwise each new node would cause two status writes for every VirtualService.
@@ -68,13 +68,13 @@ export interface ProgrammingQuery {
  */
 export class DirectorFleet {
   readonly #absent: readonly AbsentDirector[];
-  readonly #directors: readonly LiveDirector[];
-  readonly #reported: readonly LiveDirector[];
+  readonly #servingDirectors: readonly LiveDirector[];
+  readonly #reportingDirectors: readonly LiveDirector[];
   readonly #inMaintenance: readonly string[];
   /** The objects that some director rejects. */
   readonly #rejectedObjects: ReadonlySet<string>;
   /** The pools that no director announces. One director with a BGP session is enough. */
-  readonly #unannounced: NonNullable<LiveDirector['unannouncedPools']>;
+  readonly #unannouncedPools: NonNullable<LiveDirector['unannouncedPools']>;
   /** The lowest programmed resource version among the directors, by kind. */
   readonly #minVersions: Readonly<Record<ProgrammedKind, string | undefined>>;
   readonly #nodes: readonly string[] | undefined;
@@ -87,51 +87,57 @@ export class DirectorFleet {
   ) {
     this.#nodes = nodes;
     this.#absent = absent;
-    const serving = workingDirectors(directors, absent).filter(({ isServing }) => isServing);
-    this.#directors = serving.filter(({ isInMaintenance }) => !isInMaintenance);
+    const serving = withoutAbsentDirectors(directors, absent).filter(({ isServing }) => isServing);
+    this.#servingDirectors = serving.filter(({ isInMaintenance }) => !isInMaintenance);
     this.#inMaintenance = serving.flatMap(({ name, isInMaintenance }) => (isInMaintenance ? [name] : []));
     // `programmedThrough` has the resource version of each kind up to which a director's kernel matches the objects. It
     // is undefined until the director's first report.
-    this.#reported = this.#directors.filter(({ programmedThrough }) => programmedThrough !== undefined);
-    this.#rejectedObjects = new Set(this.#directors.flatMap(({ refused }) => [...refused.keys()]));
-    this.#unannounced = (this.#reported[0]?.unannouncedPools ?? []).filter(({ name, family }) =>
-      this.#reported.every(({ unannouncedPools = [] }) =>
-        unannouncedPools.some((pool) => pool.name === name && pool.family === family),
-      ),
+    this.#reportingDirectors = this.#servingDirectors.filter(
+      ({ programmedThrough }) => programmedThrough !== undefined,
+    );
+    this.#rejectedObjects = new Set(this.#servingDirectors.flatMap(({ refused }) => [...refused.keys()]));
+    this.#unannouncedPools = (this.#reportingDirectors[0]?.unannouncedPools ?? []).filter(
+      ({ name, family }) =>
+        this.#reportingDirectors.every(({ unannouncedPools = [] }) =>
+          unannouncedPools.some((pool) => pool.name === name && pool.family === family),
+        ),
     );
     this.#minVersions = {
-      virtualServices: minVersionOf(this.#reported, 'virtualServices'),
-      realServers: minVersionOf(this.#reported, 'realServers'),
-      realServerSlices: minVersionOf(this.#reported, 'realServerSlices'),
-      addressPools: minVersionOf(this.#reported, 'addressPools'),
+      virtualServices: minVersionOf(this.#reportingDirectors, 'virtualServices'),
+      realServers: minVersionOf(this.#reportingDirectors, 'realServers'),
+      realServerSlices: minVersionOf(this.#reportingDirectors, 'realServerSlices'),
+      addressPools: minVersionOf(this.#reportingDirectors, 'addressPools'),
     };
   }
 
   /** The directors that work, have reported and are not in maintenance. */
-  get reporting(): readonly LiveDirector[] {
-    return this.#reported;
+  get reportingDirectors(): readonly LiveDirector[] {
+    return this.#reportingDirectors;
   }
 
   programmingOf(query: ProgrammingQuery): Programming {
     const { paths = unknownPaths, addresses = [] } = query;
-    const progress = { ...this.#progressOfServing(query), inMaintenance: this.#inMaintenance };
-    const unreachable = findUnannouncedVip(this.#unannounced, addresses) ?? this.#findElectionFailure(paths);
+    const servingCounts = { ...this.#progressOfServing(query), inMaintenance: this.#inMaintenance };
+    const unreachable =
+      findUnannouncedVip(this.#unannouncedPools, addresses) ?? this.#findElectionFailure(paths);
     // `hasNoEligibleDirector`: no working director may take one of the VIPs.
-    const needsUnavailableDirector = this.#reported.length === 0 || paths.hasNoEligibleDirector === true;
-    const isDrained = needsUnavailableDirector && this.#reported.length > 0 && this.#inMaintenance.length > 0;
-    const servingState = isDrained ? this.#stateWithoutDirectors() : progress.verdict;
+    const needsUnavailableDirector =
+      this.#reportingDirectors.length === 0 || paths.hasNoEligibleDirector === true;
+    const isDrained =
+      needsUnavailableDirector && this.#reportingDirectors.length > 0 && this.#inMaintenance.length > 0;
+    const servingState = isDrained ? this.#stateWithoutDirectors() : servingCounts.verdict;
     const state: ProgrammingState =
       unreachable === undefined || servingState.kind === 'refused'
         ? servingState
-        : { kind: 'refused', director: this.#reported[0]?.name ?? '', ...unreachable };
+        : { kind: 'refused', director: this.#reportingDirectors[0]?.name ?? '', ...unreachable };
     const absent = this.#absent;
-    if (absent.length === 0) return { ...progress, verdict: state };
+    if (absent.length === 0) return { ...servingCounts, verdict: state };
     const areAbsentNeeded = needsUnavailableDirector && state.kind !== 'inMaintenance';
     const blocking = absent.filter((director) => areAbsentNeeded || mayGetClients(director, paths));
     return {
-      ...progress,
+      ...servingCounts,
       absent,
-      directors: progress.directors + absent.length,
+      directors: servingCounts.directors + absent.length,
       verdict:
         blocking.length === 0 || state.kind === 'refused' ? state : { kind: 'absent', directors: blocking },
     };
@@ -140,7 +146,8 @@ export class DirectorFleet {
   /** Reports a VIP that is on no working director (`isOrphaned`) because none takes part in the VRRP election. */
   #findElectionFailure({ isOrphaned }: ClientPaths): Problem | undefined {
     const isBroken = ({ faults }: LiveDirector): boolean => faults?.includes('NoElection') === true;
-    if (!isOrphaned || this.#reported.length === 0 || !this.#reported.every(isBroken)) return undefined;
+    if (!isOrphaned || this.#reportingDirectors.length === 0 || !this.#reportingDirectors.every(isBroken))
+      return undefined;
     return {
       reason: 'NoElection',
       message: 'No director has the VIP, because none takes part in the VRRP election.',
@@ -149,19 +156,20 @@ export class DirectorFleet {
 
   #progressOfServing({
     object,
-    needed,
+    neededVersions,
     wasProgrammed,
     hasNetworks,
     paths = unknownPaths,
   }: ProgrammingQuery): ProgrammingProgress {
-    const hasAllReported = this.#reported.length === this.#directors.length;
-    const counted = wasProgrammed || hasAllReported ? this.#reported : this.#directors;
+    const hasAllReported = this.#reportingDirectors.length === this.#servingDirectors.length;
+    const counted = wasProgrammed || hasAllReported ? this.#reportingDirectors : this.#servingDirectors;
     if (counted.length === 0) {
-      return this.#directors.length === 0
+      return this.#servingDirectors.length === 0
         ? { directors: 0, programmed: 0, verdict: this.#stateWithoutDirectors() }
-        : { directors: 0, programmed: 0, verdict: pending(this.#directors) };
+        : { directors: 0, programmed: 0, verdict: pending(this.#servingDirectors) };
     }
-    if (needed === undefined) return { directors: counted.length, programmed: 0, verdict: pending(counted) };
+    if (neededVersions === undefined)
+      return { directors: counted.length, programmed: 0, verdict: pending(counted) };
     // A director of an old release (`ignoresNetworks`) skips such a service, whatever versions it reports.
     if (hasNetworks === true)
       return checkEachDirector(
@@ -169,12 +177,16 @@ export class DirectorFleet {
           director.ignoresNetworks ? { ...director, programmedThrough: undefined } : director,
         ),
         object,
-        needed,
+        neededVersions,
         paths,
       );
-    if (counted === this.#reported && !this.#rejectedObjects.has(object) && this.#isReachedByAll(needed))
+    if (
+      counted === this.#reportingDirectors &&
+      !this.#rejectedObjects.has(object) &&
+      this.#isReachedByAll(neededVersions)
+    )
       return { directors: counted.length, programmed: counted.length, verdict: programmed };
-    return checkEachDirector(counted, object, needed, paths);
+    return checkEachDirector(counted, object, neededVersions, paths);
   }
 
   #stateWithoutDirectors(): ProgrammingState {
@@ -209,15 +221,15 @@ export function fleetOfNodes(
 
 /**
  * Whether an absent director may still get clients. That matters because its kernel goes stale, and keeps forwarding
- * whatever reaches it. It gets none if working directors hold all the VIPs (`isHeld`), if it is drained or has never
+ * whatever reaches it. It gets none if working directors hold all the VIPs (`isHeldByMaster`), if it is drained or has never
  * run (`isUnused`), or if its node is down. During an uninstall (`Withdrawn`), it always counts.
  */
-function mayGetClients({ reason, isUnused }: AbsentDirector, { isHeld }: ClientPaths): boolean {
-  return reason === 'Withdrawn' || !(isHeld || isUnused === true || reason === 'NodeNotReady');
+function mayGetClients({ reason, isUnused }: AbsentDirector, { isHeldByMaster }: ClientPaths): boolean {
+  return reason === 'Withdrawn' || !(isHeldByMaster || isUnused === true || reason === 'NodeNotReady');
 }
 
 /** Filters out absent directors, because their reports are stale. */
-export function workingDirectors(
+export function withoutAbsentDirectors(
   directors: readonly LiveDirector[],
   absent: readonly AbsentDirector[],
 ): readonly LiveDirector[] {

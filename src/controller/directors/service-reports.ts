@@ -5,8 +5,8 @@ import { describeServiceHealth, findServiceHealth, type ServiceHealth } from './
 import { describeDirectors, reportedProblems, type LiveDirector } from './live-directors.ts';
 
 /**
- * What directors report about one VirtualService. Reports of standbys, which get none of its clients, appear only in
- * `reported`.
+ * What directors report about one VirtualService. A standby is a director that gets none of the service's clients, and
+ * its reports appear only in `reported`.
  */
 export interface ServiceReports {
   /** Undefined if no real server fails. */
@@ -36,8 +36,10 @@ export function combineServiceReports(
   const active = directors.filter(({ name }) => !standbys.has(name));
   const reportsReason = ({ problems }: LiveDirector, reason: Problem['reason']): boolean =>
     problems?.get(object)?.some((problem) => problem.reason === reason) === true;
-  const failed = active.filter((director) => hasFailedPort(director, key));
-  const isPartial = failed.length > 0 && failed.every((director) => reportsReason(director, 'PortDown'));
+  const directorsWithFailedPort = active.filter((director) => hasFailedPort(director, key));
+  const areOnlySomePortsDown =
+    directorsWithFailedPort.length > 0 &&
+    directorsWithFailedPort.every((director) => reportsReason(director, 'PortDown'));
   const health = findServiceHealth(active, key);
   const standbyHealth = findServiceHealth(
     directors.filter(({ name }) => standbys.has(name)),
@@ -47,7 +49,7 @@ export function combineServiceReports(
     .filter(({ faults }) => faults?.includes('ConntrackFull'))
     .map(({ name }) => name);
   const reported = reportedProblems(directors, object).filter(
-    ({ reason }) => reason !== 'NoRealServers' && (isPartial || reason !== 'PortDown'),
+    ({ reason }) => reason !== 'NoRealServers' && (areOnlySomePortsDown || reason !== 'PortDown'),
   );
   if (standbyHealth !== undefined && standbyHealth.failing > (health?.failing ?? 0))
     reported.push({

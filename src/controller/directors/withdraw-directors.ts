@@ -118,16 +118,17 @@ async function awaitStatuses({
       const objects = lists.flatMap(({ items }) => items as readonly KubeObject[]);
       const owners = new Set(objects.flatMap(ownerUids));
       const services = await client.listPage(serviceType, loadBalancerServiceSelector, {});
-      const published = (services.items as readonly KubeObject[])
+      const servicesWithAddress = (services.items as readonly KubeObject[])
         .map(parseService)
-        // A Service that came from MetalLB keeps its address in its status, so it is not waited for. If it has no
-        // class, its generated objects are deleted instead, which is waited for.
+        // A Service that came from MetalLB keeps the address in its status, so the wait skips it. The exception is a
+        // Service without a class: the controller deletes its generated objects, and the wait lasts until they are
+        // gone.
         .filter(({ hints, loadBalancerClass }) => !hints.isFromMetalLB || loadBalancerClass === undefined)
         .filter(({ uid, ingress }) => ingress.length > 0 && owners.has(uid));
-      const ready = objects.filter(isReady).length + published.length;
-      if (ready === 0) return;
+      const readyCount = objects.filter(isReady).length + servicesWithAddress.length;
+      if (readyCount === 0) return;
       if (clock.monotonicMs() >= endMs) {
-        report(`${ready} objects still report Ready, although no director serves them.`);
+        report(`${readyCount} objects still report Ready, although no director serves them.`);
         return;
       }
       await pause(timers, pollMs, signal);
@@ -184,8 +185,9 @@ async function findDaemonSet({
 }
 
 /**
- * Returns the patch that makes the pods run `cleanup`. It is a merge patch, so its lists are complete. It only changes
- * and removes fields of the manifests, because a later apply would leave an added field to our field manager. Pure.
+ * Returns the merge patch that makes the pods run `cleanup`. A merge patch replaces lists, so it has the whole list of
+ * containers. It adds no field, because our field manager would own that field, and applying the manifests again would
+ * not remove it. Pure.
  * @throws LvsError LVS_KUBE_REFUSED
  */
 export function withdrawalPatch(daemonSet: KubeObject): Fields {
@@ -220,14 +222,19 @@ export function cleanupProgressOf(
     const value = status[field];
     return typeof value === 'number' ? value : 0;
   };
-  const isSeen = count('observedGeneration') >= generation;
+  const isGenerationObserved = count('observedGeneration') >= generation;
   const nodes = count('desiredNumberScheduled');
   const clean = Math.min(count('updatedNumberScheduled'), pods.filter(hasCleanedUp).length);
-  const line = isSeen ? `${clean} of ${nodes} nodes are clean.` : 'Waiting for the directors to be replaced.';
-  return { isDone: isSeen && clean >= nodes, line };
+  const line = isGenerationObserved
+    ? `${clean} of ${nodes} nodes are clean.`
+    : 'Waiting for the directors to be replaced.';
+  return { isDone: isGenerationObserved && clean >= nodes, line };
 }
 
-/** In a DaemonSet that 0.2.0 has withdrawn, an init container does the work, and the main one never exits. */
+/**
+ * Whether the `cleanup` container of a pod has exited with 0. Init containers count too: if release 0.2.0 has patched
+ * the DaemonSet, an init container does the work, and the main container never exits.
+ */
 function hasCleanedUp({ metadata, spec, status }: KubeObject): boolean {
   const { containers, initContainers } = fieldsOf(spec);
   if (metadata['deletionTimestamp'] !== undefined || !listOf(containers).some(runsCleanup)) return false;

@@ -65,7 +65,7 @@ export class EndpointPolicies {
  * Returns the port ranges on which a server receives packets. If its virtual port is a range, the server's port starts
  * a range of the same length.
  */
-export function portRanges(
+export function listServerPortRanges(
   ports: readonly SlicePort[],
   virtualPorts: readonly VirtualPortFields[],
 ): ServerCandidate['ports'] {

@@ -52,17 +52,17 @@ export function matchSlicePorts(
 /**
  * Finds a Service port in an EndpointSlice by name. After a port is renamed, Kubernetes updates the slices a moment
  * later, and until then the target port number is matched.
- * @param all ports of the Service
+ * @param servicePorts all ports of the Service
  */
 export function findTargetPort(
   slice: Pick<EndpointSliceRecord, 'ports'>,
   { name = '', protocol, targetPort }: ServicePort,
-  all: readonly ServicePort[],
+  servicePorts: readonly ServicePort[],
 ): EndpointPort | undefined {
   const sameProtocol = slice.ports.filter((port) => port.protocol === protocol);
   const named = sameProtocol.find((port) => port.name === name);
   if (named !== undefined || targetPort === undefined) return named;
-  const names = new Set(all.map((port) => port.name ?? ''));
+  const names = new Set(servicePorts.map((port) => port.name ?? ''));
   return sameProtocol.find((port) => !names.has(port.name) && port.port === targetPort);
 }
 
@@ -73,9 +73,12 @@ export function findTargetPort(
 export function matchTargetPort(
   slice: Pick<EndpointSliceRecord, 'ports'>,
   servicePort: ServicePort,
-  { virtualPort, all }: { readonly virtualPort: VirtualPortFields; readonly all: readonly ServicePort[] },
+  {
+    virtualPort,
+    servicePorts,
+  }: { readonly virtualPort: VirtualPortFields; readonly servicePorts: readonly ServicePort[] },
 ): readonly SlicePort[] | undefined {
-  const found = findTargetPort(slice, servicePort, all);
+  const found = findTargetPort(slice, servicePort, servicePorts);
   if (found === undefined) return undefined;
   const name = virtualPort.name === undefined ? {} : { name: virtualPort.name };
   return [{ ...name, port: found.port ?? servicePort.port }];

@@ -7,7 +7,7 @@ import { effectivePorts } from './virtual-service-needs.ts';
 
 export interface LingerInput {
   readonly realServer: RealServerResource;
-  /** The endpoints that are found now, those that are rejected (`refused`), and why there are none (`absence`). */
+  /** The endpoints that are found now, those that are rejected (`refused`), and why there are none (`whyEmpty`). */
   readonly resolution: Resolution;
   readonly lookup: Pick<EndpointLookup, 'virtualService' | 'podsWithAddress'>;
   readonly stored: readonly StoredSlice[];
@@ -26,7 +26,7 @@ export class LingeringEndpoints {
     this.#clock = clock;
   }
 
-  /** Whether `add` must be called again. */
+  /** Whether `addLingering` must be called again later, because it still tracks the deadline of an endpoint. */
   get isWaiting(): boolean {
     return this.#untilMs.size > 0;
   }
@@ -35,7 +35,7 @@ export class LingeringEndpoints {
    * Returns the found endpoints, plus the stored ones that linger. Each lingers for at most `maxEditMs`, the time
    * within which an edit of several objects should be complete.
    */
-  add(found: readonly SliceEntry[], input: LingerInput): readonly SliceEntry[] {
+  addLingering(found: readonly SliceEntry[], input: LingerInput): readonly SliceEntry[] {
     const nowMs = this.#clock.monotonicMs();
     const untilMs = new Map<string, number>();
     const kept = [...listWithUnmatchedPorts(found, input), ...listWithEndedPod(found, input)].filter(
@@ -71,7 +71,7 @@ function listWithUnmatchedPorts(
     resolution.refused.flatMap(({ address, reason }) => (reason === 'PortNotFound' ? address : [])),
   );
   const lacksPort = ['ServicePortNotFound', 'VirtualPortNotFound', 'VirtualPortNotChosen'].includes(
-    resolution.absence?.reason ?? '',
+    resolution.whyEmpty?.reason ?? '',
   );
   return stored.flatMap(
     ({

@@ -6,7 +6,7 @@ import { compareText } from '#base';
  */
 
 /** An endpoint, as far as packing depends on it. All endpoints of a slice have the same ports. */
-export interface Packable {
+export interface PackableEndpoint {
   readonly address: string;
   /** A key that is equal for equal ports. */
   readonly portsKey: string;
@@ -19,24 +19,24 @@ export interface StoredSliceMembers {
   readonly addresses: readonly string[];
 }
 
-export interface PackedSlice<E extends Packable> {
+export interface PackedSlice<Endpoint extends PackableEndpoint> {
   readonly name: string;
   readonly portsKey: string;
   /** The endpoints, in input order. */
-  readonly endpoints: readonly E[];
+  readonly endpoints: readonly Endpoint[];
 }
 
-export interface Packing<E extends Packable> {
+export interface Packing<Endpoint extends PackableEndpoint> {
   /** The slices. Those that gain endpoints must be written in this order; see `packSlices`. */
-  readonly slices: readonly PackedSlice<E>[];
+  readonly slices: readonly PackedSlice<Endpoint>[];
   /** Names of stored slices that are empty now. */
-  readonly emptied: readonly string[];
+  readonly emptiedNames: readonly string[];
 }
 
-export interface PackingInput<E extends Packable> {
+export interface PackingInput<Endpoint extends PackableEndpoint> {
   readonly stored: readonly StoredSliceMembers[];
   /** No two have the same address and the same ports. */
-  readonly endpoints: readonly E[];
+  readonly endpoints: readonly Endpoint[];
   readonly maxEndpoints: number;
   /** Returns the name of slice 0, 1, and so on. Names that are taken are skipped. */
   readonly nameOf: (number: number) => string;
@@ -45,9 +45,9 @@ export interface PackingInput<E extends Packable> {
 }
 
 /** A slice during the packing. */
-interface PartialSlice<E extends Packable> {
+interface PartialSlice<Endpoint extends PackableEndpoint> {
   readonly name: string;
-  readonly members: E[];
+  readonly members: Endpoint[];
   /** Whether it already differs from the stored slice, so that another change costs no extra write. */
   isTouched: boolean;
 }
@@ -64,34 +64,38 @@ interface PartialSlice<E extends Packable> {
  * one produces the same slices: a slice is filled completely before the next one gets endpoints, and an endpoint that
  * is in two slices stays in the fuller one, which is its destination.
  */
-export function packSlices<E extends Packable>(input: PackingInput<E>): Packing<E> {
+export function packSlices<Endpoint extends PackableEndpoint>(
+  input: PackingInput<Endpoint>,
+): Packing<Endpoint> {
   const { stored, maxEndpoints } = input;
   const groups = groupByPorts(input.endpoints);
   const portsKeyBySlice = choosePortsOfSlices(stored, groups);
   const names = new NameSource(input);
-  const slices: PackedSlice<E>[] = [];
-  const emptied = stored.filter(({ name }) => !portsKeyBySlice.has(name)).map(({ name }) => name);
+  const slices: PackedSlice<Endpoint>[] = [];
+  const emptiedNames = stored.filter(({ name }) => !portsKeyBySlice.has(name)).map(({ name }) => name);
   // An extra merge is one that changes a slice that would otherwise stay the same.
   let extraMergesLeft = 1;
   for (const [portsKey, desired] of groups) {
     const storedOfGroup = stored.filter(({ name }) => portsKeyBySlice.get(name) === portsKey);
-    const { partials, unplaced, hasDuplicates } = keepPlaces(storedOfGroup, desired, maxEndpoints);
+    const { partials, unplaced, hasDuplicates } = keepStoredPlaces(storedOfGroup, desired, maxEndpoints);
     if (hasDuplicates) extraMergesLeft = 0;
-    const filled = fill(partials, unplaced, { maxEndpoints, names });
-    extraMergesLeft = merge(partials, maxEndpoints / 2, extraMergesLeft);
+    const filled = placeNewEndpoints(partials, unplaced, { maxEndpoints, names });
+    extraMergesLeft = mergeSmallSlices(partials, maxEndpoints / 2, extraMergesLeft);
     const order = [...filled, ...partials.filter((partial) => !filled.includes(partial))];
     const position = new Map([...desired.values()].map((endpoint, index) => [endpoint, index]));
     for (const { name, members } of order) {
       const endpoints = members.toSorted((a, b) => (position.get(a) ?? 0) - (position.get(b) ?? 0));
-      if (endpoints.length === 0) emptied.push(name);
+      if (endpoints.length === 0) emptiedNames.push(name);
       else slices.push({ name, portsKey, endpoints });
     }
   }
-  return { slices, emptied };
+  return { slices, emptiedNames };
 }
 
-function groupByPorts<E extends Packable>(endpoints: readonly E[]): Map<string, Map<string, E>> {
-  const groups = new Map<string, Map<string, E>>();
+function groupByPorts<Endpoint extends PackableEndpoint>(
+  endpoints: readonly Endpoint[],
+): Map<string, Map<string, Endpoint>> {
+  const groups = new Map<string, Map<string, Endpoint>>();
   for (const endpoint of endpoints) {
     const group = groups.get(endpoint.portsKey);
     if (group === undefined) groups.set(endpoint.portsKey, new Map([[endpoint.address, endpoint]]));
@@ -104,9 +108,9 @@ function groupByPorts<E extends Packable>(endpoints: readonly E[]): Map<string, 
  * Chooses the ports of each slice: the present ones if an endpoint still has them, else those that most of its
  * endpoints have now. The latter happens when the ports of a RealServer change, and costs one write per slice.
  */
-function choosePortsOfSlices<E extends Packable>(
+function choosePortsOfSlices<Endpoint extends PackableEndpoint>(
   stored: readonly StoredSliceMembers[],
-  groups: ReadonlyMap<string, ReadonlyMap<string, E>>,
+  groups: ReadonlyMap<string, ReadonlyMap<string, Endpoint>>,
 ): Map<string, string> {
   const portsKeyBySlice = new Map<string, string>();
   for (const { name, portsKey, addresses } of stored) {
@@ -127,13 +131,13 @@ function choosePortsOfSlices<E extends Packable>(
 }
 
 /** Leaves every endpoint in its slice. An endpoint in two slices stays in the fuller one. */
-function keepPlaces<E extends Packable>(
+function keepStoredPlaces<Endpoint extends PackableEndpoint>(
   stored: readonly StoredSliceMembers[],
-  desired: ReadonlyMap<string, E>,
+  desired: ReadonlyMap<string, Endpoint>,
   maxEndpoints: number,
 ): {
-  readonly partials: PartialSlice<E>[];
-  readonly unplaced: readonly E[];
+  readonly partials: PartialSlice<Endpoint>[];
+  readonly unplaced: readonly Endpoint[];
   readonly hasDuplicates: boolean;
 } {
   const unplaced = new Map(desired);
@@ -145,7 +149,7 @@ function keepPlaces<E extends Packable>(
   const partials = counted
     .toSorted((a, b) => b.count - a.count || compareText(a.slice.name, b.slice.name))
     .map(({ slice, count }) => {
-      const members: E[] = [];
+      const members: Endpoint[] = [];
       for (const address of slice.addresses) {
         const endpoint = unplaced.get(address);
         if (endpoint === undefined || members.length === maxEndpoints) continue;
@@ -162,21 +166,21 @@ function keepPlaces<E extends Packable>(
  * Adds new endpoints to slices that change anyway, then to the fullest slice with room, then to new slices.
  * @returns the slices that got endpoints, in that order.
  */
-function fill<E extends Packable>(
-  partials: PartialSlice<E>[],
-  unplaced: readonly E[],
-  { maxEndpoints, names }: { readonly maxEndpoints: number; readonly names: NameSource<E> },
-): PartialSlice<E>[] {
-  const filled: PartialSlice<E>[] = [];
+function placeNewEndpoints<Endpoint extends PackableEndpoint>(
+  partials: PartialSlice<Endpoint>[],
+  unplaced: readonly Endpoint[],
+  { maxEndpoints, names }: { readonly maxEndpoints: number; readonly names: NameSource<Endpoint> },
+): PartialSlice<Endpoint>[] {
+  const filled: PartialSlice<Endpoint>[] = [];
   let next = 0;
-  const take = (partial: PartialSlice<E>): void => {
+  const take = (partial: PartialSlice<Endpoint>): void => {
     const batch = unplaced.slice(next, next + maxEndpoints - partial.members.length);
     next += batch.length;
     partial.members.push(...batch);
     partial.isTouched = true;
     filled.push(partial);
   };
-  const hasRoom = ({ members }: PartialSlice<E>): boolean =>
+  const hasRoom = ({ members }: PartialSlice<Endpoint>): boolean =>
     members.length > 0 && members.length < maxEndpoints;
   const candidates = partials
     .filter(hasRoom)
@@ -185,7 +189,7 @@ function fill<E extends Packable>(
   candidates.push(...partials.filter(({ members }) => members.length === 0));
   for (const partial of candidates) if (next < unplaced.length) take(partial);
   while (next < unplaced.length) {
-    const partial: PartialSlice<E> = { name: names.next(), members: [], isTouched: true };
+    const partial: PartialSlice<Endpoint> = { name: names.next(), members: [], isTouched: true };
     partials.push(partial);
     take(partial);
   }
@@ -199,30 +203,30 @@ function fill<E extends Packable>(
  * @param extraMerges how many merges may change a slice that would stay the same otherwise
  * @returns how many of these extra merges are left
  */
-function merge<E extends Packable>(
-  partials: readonly PartialSlice<E>[],
+function mergeSmallSlices<Endpoint extends PackableEndpoint>(
+  partials: readonly PartialSlice<Endpoint>[],
   maxSize: number,
   extraMerges: number,
 ): number {
   let left = extraMerges;
-  for (let pair = findPair(partials, maxSize, left > 0); pair !== undefined;) {
+  for (let pair = findMergePair(partials, maxSize, left > 0); pair !== undefined;) {
     const { from, onto } = pair;
     if (!from.isTouched || !onto.isTouched) left--;
     onto.members.push(...from.members);
     from.members.length = 0;
     from.isTouched = true;
     onto.isTouched = true;
-    pair = findPair(partials, maxSize, left > 0);
+    pair = findMergePair(partials, maxSize, left > 0);
   }
   return left;
 }
 
 /** The smallest slice that can be removed, and the fullest one with room for its endpoints. */
-function findPair<E extends Packable>(
-  partials: readonly PartialSlice<E>[],
+function findMergePair<Endpoint extends PackableEndpoint>(
+  partials: readonly PartialSlice<Endpoint>[],
   maxSize: number,
   hasExtraMerge: boolean,
-): { readonly from: PartialSlice<E>; readonly onto: PartialSlice<E> } | undefined {
+): { readonly from: PartialSlice<Endpoint>; readonly onto: PartialSlice<Endpoint> } | undefined {
   const candidates = partials
     .filter(({ members }) => members.length > 0)
     .toSorted((a, b) => a.members.length - b.members.length || compareText(a.name, b.name));
@@ -240,12 +244,12 @@ function findPair<E extends Packable>(
 }
 
 /** Yields unused names, lowest number first, so that the retry of an interrupted reconcile uses the same names. */
-class NameSource<E extends Packable> {
+class NameSource<Endpoint extends PackableEndpoint> {
   readonly #taken: Set<string>;
   readonly #nameOf: (number: number) => string;
   #number = 0;
 
-  constructor({ stored, takenNames, nameOf }: PackingInput<E>) {
+  constructor({ stored, takenNames, nameOf }: PackingInput<Endpoint>) {
     this.#taken = new Set([...stored.map(({ name }) => name), ...(takenNames ?? [])]);
     this.#nameOf = nameOf;
   }

@@ -2,8 +2,8 @@ import { matchesLabels, type RealServerResource } from '#api';
 import { isEqualJson, objectKey } from '#base';
 import { labelIndexValue, type EndpointSliceRecord, type NodeRecord, type PodRecord } from '#cluster';
 import { beforeAndAfterOf } from '#kube';
-import { anyPodOf, type EndpointStores } from '../stores/indexes.ts';
-import { needsSameEndpoints, hasServers, areAllServersDown } from './virtual-service-needs.ts';
+import { anyPodIndexKey, type EndpointStores } from '../stores/indexes.ts';
+import { needsSameEndpoints, hasServingEndpoints, areAllServersDown } from './virtual-service-needs.ts';
 
 /**
  * Calls `enqueue` for every RealServer now, and later for each one that a change may affect. The indexes are read for
@@ -34,7 +34,7 @@ export function watchRealServerTriggers(
       const isSame =
         change.kind === 'changed' &&
         needsSameEndpoints(change.before, change.after) &&
-        hasServers(change.before) === hasServers(change.after) &&
+        hasServingEndpoints(change.before) === hasServingEndpoints(change.after) &&
         areAllServersDown(change.before) === areAllServersDown(change.after);
       if (!isSame) enqueueAll(keysOfVirtualService(stores, change.key));
     }),
@@ -74,8 +74,8 @@ export function keysOfPod(stores: EndpointStores, pod: PodRecord): ReadonlySet<s
   const { namespace, name, labels, ips } = pod;
   const indexKeys = [
     ...Object.entries(labels).map(([key, value]) => labelIndexValue(namespace, key, value)),
-    // The index has each selector under a label that it requires, or under `anyPodOf` if it requires none.
-    anyPodOf(namespace),
+    // The index has each selector under a label that it requires, or under `anyPodIndexKey` if it requires none.
+    anyPodIndexKey(namespace),
   ];
   const keys = new Set<string>();
   for (const indexKey of indexKeys) {

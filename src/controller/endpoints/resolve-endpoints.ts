@@ -24,7 +24,7 @@ import {
   type ServerRejection,
 } from '#plan';
 import { findContainerPorts, type FoundPorts } from './container-ports.ts';
-import { portRanges } from './endpoint-policy.ts';
+import { listServerPortRanges } from './endpoint-policy.ts';
 import type { GrantState } from './granted-services.ts';
 import { matchSlicePorts, matchTargetPort, type SlicePort } from './join-slice-ports.ts';
 import { warnOfPodForwarding, type ForwardingLookup } from './pod-forwarding.ts';
@@ -71,7 +71,7 @@ export interface Resolution {
   /** The rejected endpoints, sorted by address. */
   readonly refused: readonly RejectedEndpoint[];
   /** Why there is no endpoint. With `hasNoPods`, the cause may be a workload that is scaled to zero. */
-  readonly absence: (Problem & { readonly hasNoPods?: boolean }) | undefined;
+  readonly whyEmpty: (Problem & { readonly hasNoPods?: boolean }) | undefined;
   /** Likely mistakes that reject nothing, one for each reason. @default none */
   readonly warnings?: readonly Problem[];
 }
@@ -98,7 +98,7 @@ interface PartialResolution {
   readonly candidates: Candidate[];
   readonly refused: RejectedEndpoint[];
   readonly warnings: (Problem | undefined)[];
-  absence: Resolution['absence'];
+  whyEmpty: Resolution['whyEmpty'];
 }
 
 /**
@@ -109,7 +109,7 @@ interface PartialResolution {
  * addresses. Both must pass the same rules as in the director.
  */
 export function resolveEndpoints(realServer: RealServerResource, lookup: EndpointLookup): Resolution {
-  const partial: PartialResolution = { candidates: [], refused: [], warnings: [], absence: undefined };
+  const partial: PartialResolution = { candidates: [], refused: [], warnings: [], whyEmpty: undefined };
   const { addresses, podSelector, serviceRef } = realServer.spec;
   if (addresses !== undefined) gatherStatic(realServer, addresses, lookup, partial);
   else if (podSelector !== undefined) gatherPods(realServer, podSelector, lookup, partial);
@@ -128,7 +128,7 @@ export function resolveEndpoints(realServer: RealServerResource, lookup: Endpoin
   return {
     endpoints: [...endpoints].toSorted(([a], [b]) => compareText(a, b)).map(([, endpoint]) => endpoint),
     refused: partial.refused.toSorted((a, b) => compareText(a.address, b.address)),
-    absence: endpoints.size === 0 ? partial.absence : undefined,
+    whyEmpty: endpoints.size === 0 ? partial.whyEmpty : undefined,
     warnings: oneForEachReason([
       findEmptySelectorWarning(realServer.spec),
       ...listAnnotationWarnings('RealServer', realServer.metadata),
@@ -156,7 +156,10 @@ export function formatPortsKey(ports: readonly SlicePort[]): string {
  * Returns the virtual ports with their `targetPort`, which applies by default. There are none if the RealServer names
  * its own ports.
  */
-function defaultTargets({ spec }: RealServerResource, lookup: EndpointLookup): readonly TargetedPort[] {
+function listDefaultTargetPorts(
+  { spec }: RealServerResource,
+  lookup: EndpointLookup,
+): readonly TargetedPort[] {
   if (spec.ports.length > 0 || spec.serviceRef?.port !== undefined) return [];
   return withTargetPorts(
     effectivePorts(lookup.virtualService, spec) ?? [],
@@ -182,7 +185,7 @@ function gatherStatic(
   lookup: EndpointLookup,
   partial: PartialResolution,
 ): void {
-  const { ports, missingPortsText } = findPorts(realServer, defaultTargets(realServer, lookup));
+  const { ports, missingPortsText } = findPorts(realServer, listDefaultTargetPorts(realServer, lookup));
   if (missingPortsText !== undefined && ports.length > 0)
     partial.warnings.push({
       reason: 'PortNotFound',
@@ -206,7 +209,7 @@ function gatherPods(
 ): void {
   const { namespace } = realServer.metadata;
   const field = realServer.spec.containerPorts === undefined ? 'targetPort' : 'containerPorts';
-  const targets = defaultTargets(realServer, lookup);
+  const targets = listDefaultTargetPorts(realServer, lookup);
   const pods = lookup.podsSelectedBy(namespace, selector);
   for (const pod of pods) {
     const state = stateOfPod(pod);
@@ -224,7 +227,7 @@ function gatherPods(
       else addOrReject(realServer, { address, ports, nodeName, pod, ...state }, lookup, partial);
     }
   }
-  partial.absence = {
+  partial.whyEmpty = {
     reason: 'NoMatchingPods',
     hasNoPods: pods.length === 0,
     message:
@@ -242,7 +245,7 @@ function gatherService(
 ): void {
   const { namespace = realServer.metadata.namespace } = realServer.spec.serviceRef ?? {};
   if (lookup.grant === 'refused') {
-    partial.absence = {
+    partial.whyEmpty = {
       reason: 'RefNotPermitted',
       message: `Only a route of the Gateway API with a ReferenceGrant can use Service ${serviceName} of namespace ${namespace}.`,
     };
@@ -251,14 +254,15 @@ function gatherService(
   const slices = lookup.endpointSlicesOf(namespace, serviceName);
   const virtualPorts = effectivePorts(lookup.virtualService, realServer.spec);
   const service = lookup.service(namespace, serviceName);
-  const target = findServicePort(realServer, virtualPorts, service);
-  if (target?.kind === 'absent') {
-    partial.absence = target.absence;
+  // Undefined if the RealServer names no port of the Service. Ports are then matched by name.
+  const servicePortChoice = findServicePort(realServer, virtualPorts, service);
+  if (servicePortChoice?.kind === 'absent') {
+    partial.whyEmpty = servicePortChoice.absence;
     return;
   }
   const listPresent = (slice: EndpointSliceRecord): readonly EndpointRecord[] =>
     slice.endpoints.filter((endpoint) => !isOfExitedPod(endpoint, slice, lookup));
-  partial.absence =
+  partial.whyEmpty =
     slices.length === 0
       ? {
           reason: 'ServiceNotFound',
@@ -270,18 +274,21 @@ function gatherService(
           hasNoPods: slices.every((slice) => listPresent(slice).length === 0),
         };
   if (slices.some(({ addressType }) => addressType === 'FQDN')) {
-    partial.absence = {
+    partial.whyEmpty = {
       reason: 'HostNames',
       message: `The endpoints of Service ${serviceName} are host names; only addresses can be balanced.`,
     };
   }
-  const targets = defaultTargets(realServer, lookup);
+  const targets = listDefaultTargetPorts(realServer, lookup);
   const fitting = selectSlicesByFamily(slices, realServer, lookup.virtualService);
   for (const slice of fitting.toSorted((a, b) => compareText(a.name, b.name))) {
     const ports =
-      target === undefined
+      servicePortChoice === undefined
         ? matchSlicePorts(realServer, slice, virtualPorts)
-        : matchTargetPort(slice, target.port, { ...target, all: service?.ports ?? [] });
+        : matchTargetPort(slice, servicePortChoice.port, {
+            ...servicePortChoice,
+            servicePorts: service?.ports ?? [],
+          });
     // Kubernetes leaves out a port if the pod lacks its named targetPort. `followsService` means that Kubernetes
     // manages the slice from the Service's selector.
     const lacksTargetPort = slice.followsService && slice.ports.length === 0;
@@ -404,7 +411,12 @@ function rejectionOf(
   const { namespace } = realServer.metadata;
   const { address, pod, ports } = found;
   const virtualPorts = effectivePorts(lookup.virtualService, realServer.spec) ?? [];
-  const candidate = { address, namespace, isPod: pod !== undefined, ports: portRanges(ports, virtualPorts) };
+  const candidate = {
+    address,
+    namespace,
+    isPod: pod !== undefined,
+    ports: listServerPortRanges(ports, virtualPorts),
+  };
   return lookup.policy.rejectionOf(candidate, lookup);
 }
 

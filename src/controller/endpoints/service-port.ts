@@ -19,15 +19,15 @@ export function findServicePort(
   virtualPorts: readonly VirtualPortFields[] | undefined,
   service: ServicePortsRecord | undefined,
 ): ServicePortChoice | undefined {
-  const { name = '', namespace = metadata.namespace, port: desired } = spec.serviceRef ?? {};
-  if (desired === undefined) return undefined;
+  const { name = '', namespace = metadata.namespace, port: desiredPort } = spec.serviceRef ?? {};
+  if (desiredPort === undefined) return undefined;
   const absent = (reason: Reason, message: string): ServicePortChoice => ({
     kind: 'absent',
     absence: { reason, message },
   });
   // If several virtual ports are possible, the one with the same number as the Service port is chosen. So adding a
   // second virtual port does not take the servers from the first.
-  const sameNumber = virtualPorts?.filter(({ port }) => port === desired) ?? [];
+  const sameNumber = virtualPorts?.filter(({ port }) => port === desiredPort) ?? [];
   const [virtualPort, another] = sameNumber.length === 1 ? sameNumber : (virtualPorts ?? []);
   if (virtualPort === undefined)
     return absent(
@@ -42,13 +42,13 @@ export function findServicePort(
   if (service === undefined)
     return absent('ServiceNotFound', `Namespace ${namespace} has no Service ${name}.`);
   const port = service.ports.find(
-    (servicePort) => servicePort.port === desired && servicePort.protocol === virtualPort.protocol,
+    (servicePort) => servicePort.port === desiredPort && servicePort.protocol === virtualPort.protocol,
   );
   if (port !== undefined) return { kind: 'found', port, virtualPort };
   const existingPorts =
     service.ports.map((servicePort) => `${servicePort.port}/${servicePort.protocol}`).join(', ') || 'none';
   return absent(
     'ServicePortNotFound',
-    `Service ${name} has no port ${desired}/${virtualPort.protocol}; it has ${existingPorts}.`,
+    `Service ${name} has no port ${desiredPort}/${virtualPort.protocol}; it has ${existingPorts}.`,
   );
 }

@@ -11,7 +11,7 @@ type OwnWrite =
 
 export interface OwnedSlices {
   /** Slices with the uid of the RealServer. */
-  readonly own: readonly StoredSlice[];
+  readonly ownedSlices: readonly StoredSlice[];
   /**
    * Slices that name the RealServer but have another owner uid or none. They belong to an older RealServer with the
    * same name, or were created by another client.
@@ -27,7 +27,7 @@ export class SliceView {
   readonly #store: EndpointStores['realServerSlices'];
   readonly #writes = new Map<ObjectKey, OwnWrite>();
   /** The owner uid of each slice that was written but is not in the store yet, by slice key. */
-  readonly #unseen = new Map<ObjectKey, string>();
+  readonly #ownersOfUnstored = new Map<ObjectKey, string>();
 
   constructor(store: EndpointStores['realServerSlices']) {
     this.#store = store;
@@ -68,15 +68,15 @@ export class SliceView {
     ]) {
       keys.add(objectKey(resource.metadata));
     }
-    for (const [key, owner] of this.#unseen) if (owner === realServer.uid) keys.add(key);
+    for (const [key, owner] of this.#ownersOfUnstored) if (owner === realServer.uid) keys.add(key);
     const slices = [...keys].toSorted().flatMap((key) => this.get(key) ?? []);
     const isOwn = ({ resource }: StoredSlice): boolean =>
       resource.metadata.controller?.uid === realServer.uid;
-    return { own: slices.filter(isOwn), orphans: slices.filter((slice) => !isOwn(slice)) };
+    return { ownedSlices: slices.filter(isOwn), orphans: slices.filter((slice) => !isOwn(slice)) };
   }
 
   /** Slices that name a RealServer that does not exist. */
-  slicesNaming(realServerKey: ObjectKey): readonly StoredSlice[] {
+  slicesByRealServerKey(realServerKey: ObjectKey): readonly StoredSlice[] {
     return this.#store
       .byIndex('realServer', realServerKey)
       .flatMap(({ metadata }) => this.get(objectKey(metadata)) ?? []);
@@ -108,11 +108,11 @@ export class SliceView {
     }
     this.#writes.set(key, { kind: 'written', slice });
     const owner = slice.resource.metadata.controller?.uid;
-    if (owner !== undefined && stored?.uid !== slice.uid) this.#unseen.set(key, owner);
+    if (owner !== undefined && stored?.uid !== slice.uid) this.#ownersOfUnstored.set(key, owner);
   }
 
   recordDeleted(key: ObjectKey, uid: string): void {
-    this.#unseen.delete(key);
+    this.#ownersOfUnstored.delete(key);
     if (this.#store.entry(key)?.uid === uid) this.#writes.set(key, { kind: 'deleted', uid });
     else this.#writes.delete(key);
   }
@@ -140,7 +140,7 @@ export class SliceView {
     }
     const stored = this.#store.malformed.get(key) ?? this.#store.entry(key);
     if (stored === undefined || write.kind === 'deleted') return false;
-    if (stored.uid === write.slice.uid) this.#unseen.delete(key);
+    if (stored.uid === write.slice.uid) this.#ownersOfUnstored.delete(key);
     if (isOlderVersion(stored.resourceVersion, write.slice.resourceVersion)) return true;
     this.#forget(key);
     return stored.uid === write.slice.uid && stored.resourceVersion === write.slice.resourceVersion;
@@ -148,6 +148,6 @@ export class SliceView {
 
   #forget(key: ObjectKey): void {
     this.#writes.delete(key);
-    this.#unseen.delete(key);
+    this.#ownersOfUnstored.delete(key);
   }
 }

@@ -48,8 +48,8 @@ export class SliceWriter {
     for (let conflicts = 0; ; conflicts++) {
       // `orphans` name this RealServer, but belong to an older one with the same name, or were created by another
       // client.
-      const { own, orphans } = this.#slices.slicesOf(owner);
-      const writes = planSliceWrites({ owner, own, orphans, entries: entriesFor(own) });
+      const { ownedSlices, orphans } = this.#slices.slicesOf(owner);
+      const writes = planSliceWrites({ owner, ownedSlices, orphans, entries: entriesFor(ownedSlices) });
       const conflicting = await this.#perform(owner, writes, signal);
       if (conflicting === undefined) return;
       if (conflicts === maxConflicts) throw conflicting.error;

@@ -51,7 +51,7 @@ export type SliceWrite =
 export interface SliceWritesInput {
   readonly owner: SliceOwner;
   /** Slices with the uid of the owner. */
-  readonly own: readonly StoredSlice[];
+  readonly ownedSlices: readonly StoredSlice[];
   /** Slices that name the RealServer and belong to another uid, or to none. */
   readonly orphans: readonly StoredSlice[];
   /** The desired endpoints, in a stable order. */
@@ -62,10 +62,15 @@ export interface SliceWritesInput {
  * The writes that give a RealServer the right slices, in an order in which no endpoint is ever missing: first slices
  * that gain endpoints, then all other changes, then deletions, with orphans last.
  */
-export function planSliceWrites({ owner, own, orphans, entries }: SliceWritesInput): readonly SliceWrite[] {
-  const stored = new Map(own.map((slice) => [slice.resource.metadata.name, slice]));
-  const { slices, emptied } = packSlices({
-    stored: own.map(({ resource }) => ({
+export function planSliceWrites({
+  owner,
+  ownedSlices,
+  orphans,
+  entries,
+}: SliceWritesInput): readonly SliceWrite[] {
+  const stored = new Map(ownedSlices.map((slice) => [slice.resource.metadata.name, slice]));
+  const { slices, emptiedNames } = packSlices({
+    stored: ownedSlices.map(({ resource }) => ({
       name: resource.metadata.name,
       portsKey: formatPortsKey(resource.spec.ports),
       addresses: resource.spec.endpoints.map(({ address }) => address),
@@ -84,7 +89,7 @@ export function planSliceWrites({ owner, own, orphans, entries }: SliceWritesInp
     spec,
     replaces,
   });
-  const leaving = [...emptied.map((name) => stored.get(name)), ...orphans];
+  const leaving = [...emptiedNames.map((name) => stored.get(name)), ...orphans];
   return [
     ...writes.filter((write) => gainsEndpoints(write)).map(apply),
     ...writes.filter((write) => !gainsEndpoints(write)).map(apply),
@@ -130,9 +135,9 @@ export function sliceEntryOf(
 }
 
 /**
- * Returns the entry for an endpoint of a backup RealServer. It is written as draining with the flag `backup`, because a
- * director of 0.5.0 ignores that flag. That director would send clients to a serving endpoint, and also to a last
- * resort, which is a draining endpoint that gets clients while no other serves.
+ * Returns the entry for an endpoint of a backup RealServer. It is written as draining, without `lastResort`, and with
+ * the flag `backup` if it can serve. A director of 0.5.0 ignores `backup`, so it would send clients to a serving
+ * endpoint. It would also send them to an endpoint with `lastResort` while no other serves.
  */
 export function backupEntryOf(endpoint: ResolvedEndpoint): SliceEntry {
   const draining = sliceEntryOf({ ...endpoint, phase: 'Draining', isLastResort: false });
@@ -147,15 +152,15 @@ export function storedEntry(ports: readonly SlicePort[], entry: Endpoint): Slice
 }
 
 /**
- * Returns only the stored endpoints that are still found, and no new ones. Each has its present state if its ports are
- * the same, and otherwise its stored one.
+ * Returns the stored endpoints that are still among `currentEntries`, and no new ones. Each has its present state if
+ * its ports are the same, and otherwise its stored one.
  */
 export function withoutNewEndpoints(
-  own: readonly StoredSlice[],
-  found: readonly SliceEntry[],
+  ownedSlices: readonly StoredSlice[],
+  currentEntries: readonly SliceEntry[],
 ): readonly SliceEntry[] {
-  const byAddress = new Map(found.map((entry) => [entry.address, entry]));
-  const stored = own.flatMap(({ resource: { spec } }) =>
+  const byAddress = new Map(currentEntries.map((entry) => [entry.address, entry]));
+  const stored = ownedSlices.flatMap(({ resource: { spec } }) =>
     spec.endpoints.map((endpoint) => storedEntry(spec.ports, endpoint)),
   );
   return stored.flatMap((entry) => {

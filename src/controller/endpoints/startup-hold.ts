@@ -64,8 +64,8 @@ export class StartupHold {
     });
   }
 
-  /** Whether an endpoint that was not found stays as it is stored. */
-  holds(realServer: ObjectKey, address: string): boolean {
+  /** Whether the removal of this endpoint is held back, so that it stays in its slice. */
+  isRemovalHeld(realServer: ObjectKey, address: string): boolean {
     return this.#held?.keys.has(endpointName(realServer, address)) === true;
   }
 

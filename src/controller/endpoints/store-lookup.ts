@@ -1,10 +1,13 @@
 import { matchesLabels, virtualServiceKeyOf, type LabelSelector, type RealServerResource } from '#api';
 import { objectKey } from '#base';
 import type { PodRecord } from '#cluster';
-import { anyPodOf, selectorIndexKeys, type EndpointStores } from '../stores/indexes.ts';
+import { anyPodIndexKey, selectorIndexKeys, type EndpointStores } from '../stores/indexes.ts';
 import type { EndpointLookup } from './resolve-endpoints.ts';
 
-/** Returns the view of the stores in which the endpoints of one RealServer are looked up. */
+/**
+ * Returns the view of the stores in which the endpoints of one RealServer are looked up. `policy` says which addresses
+ * may be real servers, and `grant` whether the RealServer may use a Service of another namespace.
+ */
 export function createEndpointLookup(
   realServer: RealServerResource,
   stores: EndpointStores,
@@ -36,10 +39,10 @@ function findPods(
   namespace: string,
   selector: LabelSelector,
 ): readonly PodRecord[] {
-  // Each index key is a label that the selector requires, or `anyPodOf` if it requires none.
+  // Each index key is a label that the selector requires, or `anyPodIndexKey` if it requires none.
   return selectorIndexKeys(namespace, selector)
     .flatMap((indexKey) =>
-      indexKey === anyPodOf(namespace)
+      indexKey === anyPodIndexKey(namespace)
         ? pods.byIndex('namespace', namespace)
         : pods.byIndex('label', indexKey),
     )

@@ -9,17 +9,17 @@ import { ipFamily, isJsonSubset, isEqualJson, memoize, tryParseCidr, type IpFami
 import type { VirtualPortFields } from './join-slice-ports.ts';
 
 /** What a VirtualService requires of its endpoints. */
-interface Needs {
+interface EndpointRequirements {
   readonly families: ReadonlySet<IpFamily>;
   readonly ports: readonly VirtualPortFields[];
-  readonly hasServers: boolean;
+  readonly hasServingEndpoints: boolean;
 }
 
 /**
  * Reads from a VirtualService what it requires of its endpoints. It is memoised, because resources are never changed in
  * place, and parsing their status takes time.
  */
-const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
+const requirementsOf = memoize((virtualService: VirtualServiceResource): EndpointRequirements => {
   // The addresses and ports in the status count, because directors serve those. Before there are any, the requested
   // ones are the best guess.
   const { conditions: _unused, ...status } = virtualService.status ?? {};
@@ -34,7 +34,7 @@ const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
   return {
     families: new Set([...families, ...networks.map(({ address }) => ipFamily(address))]),
     ports: ports.length > 0 ? ports : virtualService.spec.ports,
-    hasServers: (counts?.serving ?? 0) > 0,
+    hasServingEndpoints: (counts?.serving ?? 0) > 0,
   };
 });
 
@@ -43,7 +43,7 @@ const needsOf = memoize((virtualService: VirtualServiceResource): Needs => {
  * because the rest changes with every endpoint.
  */
 export function needsSameEndpoints(before: VirtualServiceResource, after: VirtualServiceResource): boolean {
-  const [last, next] = [needsOf(before), needsOf(after)];
+  const [last, next] = [requirementsOf(before), requirementsOf(after)];
   return (
     isEqualJson(before.spec, after.spec) &&
     last.families.size === next.families.size &&
@@ -58,7 +58,7 @@ export function effectivePorts(
   { virtualServiceRef }: Pick<RealServerSpec, 'virtualServiceRef'>,
 ): readonly VirtualPortFields[] | undefined {
   if (virtualService === undefined) return undefined;
-  const { ports } = needsOf(virtualService);
+  const { ports } = requirementsOf(virtualService);
   const portName = virtualServiceRef?.port;
   return portName === undefined ? ports : ports.filter(({ name }) => name === portName);
 }
@@ -67,12 +67,12 @@ export function effectivePorts(
 export function neededFamilies(
   virtualService: VirtualServiceResource | undefined,
 ): ReadonlySet<IpFamily> | undefined {
-  return virtualService === undefined ? undefined : needsOf(virtualService).families;
+  return virtualService === undefined ? undefined : requirementsOf(virtualService).families;
 }
 
 /** Whether an endpoint of any of its RealServers gets new connections. */
-export function hasServers(virtualService: VirtualServiceResource): boolean {
-  return needsOf(virtualService).hasServers;
+export function hasServingEndpoints(virtualService: VirtualServiceResource): boolean {
+  return requirementsOf(virtualService).hasServingEndpoints;
 }
 
 /** Whether it is not ready because all its servers fail their health checks. This parses no status, to be quick. */

@@ -28,7 +28,7 @@ export class AssumedCluster {
   readonly #values: NonNullable<ChartValues['ingress']>;
   readonly #classes: readonly IngressClassRecord[];
   /** The IngressClass of ours to which the Ingresses are assumed to migrate. */
-  readonly #target: IngressClassRecord;
+  readonly #targetClass: IngressClassRecord;
   readonly #grantsAndPolicies: Omit<BackendLookups, 'service'>;
 
   constructor(resources: GroupedResources, values: ChartValues) {
@@ -42,7 +42,7 @@ export class AssumedCluster {
     const { className, gateway, loginServices, allowUnverifiedBackends, allowSharedHosts } = this.#values;
     const ourClasses = this.#classes.filter(({ controller }) => controller === ingressController);
     const classInFiles = findIngressClass(className ?? '', ourClasses) ?? ourClasses[0];
-    this.#target = {
+    this.#targetClass = {
       name: classInFiles?.name ?? 'lvs',
       controller: ingressController,
       isDefault: false,
@@ -69,9 +69,9 @@ export class AssumedCluster {
    */
   classOf({ className }: Ingress): IngressClassRecord | undefined {
     const found = findIngressClass(className, this.#classes);
-    if (found === undefined || found.name === this.#target.name) return this.#target;
+    if (found === undefined || found.name === this.#targetClass.name) return this.#targetClass;
     if (found.controller === ingressController) return found;
-    return /^k8s\.io\/|nginx/.test(found.controller) ? this.#target : undefined;
+    return /^k8s\.io\/|nginx/.test(found.controller) ? this.#targetClass : undefined;
   }
 
   gateway(key: string): GatewayRecord {

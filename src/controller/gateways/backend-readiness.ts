@@ -10,7 +10,7 @@ export interface BackendReadiness {
    */
   readonly unready: readonly string[];
   /** Whether a rule has backends and none of them serves, so that all its clients fail. */
-  readonly hasDeadRule: boolean;
+  readonly hasUnservedRule: boolean;
 }
 
 /**
@@ -20,7 +20,7 @@ export interface BackendReadiness {
 export function readinessOf(
   route: ServedRoute,
   backends: readonly Backend[],
-  lookup: Pick<GatewayLookup, 'readyFamilies'>,
+  lookup: Pick<GatewayLookup, 'readyEndpointFamilies'>,
   nameProblemOf: (backend: Backend) => string | undefined,
 ): BackendReadiness {
   const unready = new Set<string>();
@@ -32,7 +32,7 @@ export function readinessOf(
     if (problem !== undefined) unready.add(problem);
     else if (
       backend.externalName !== undefined ||
-      lookup.readyFamilies(namespace, name, backend.port).size > 0
+      lookup.readyEndpointFamilies(namespace, name, backend.port).size > 0
     )
       serving.add(backend.ref);
     else unready.add(`Service ${namespace}/${name} has no ready pod for port ${backend.port.port}.`);
@@ -47,7 +47,7 @@ export function readinessOf(
       : [route.backendRefs];
   const isDead = (refs: readonly BackendRef[]): boolean =>
     refs.some(({ weight }) => weight > 0) && !refs.some((ref) => serving.has(ref));
-  return { unready: [...unready], hasDeadRule: rules.some(isDead) };
+  return { unready: [...unready], hasUnservedRule: rules.some(isDead) };
 }
 
 /**
@@ -56,7 +56,7 @@ export function readinessOf(
  * @param effect what happens to the clients of such a backend
  */
 export function backendsReadyConditions(
-  { unready, hasDeadRule }: BackendReadiness,
+  { unready, hasUnservedRule }: BackendReadiness,
   effect: string,
 ): readonly DesiredCondition[] {
   const { type, reasons } = backendsReady;
@@ -64,11 +64,11 @@ export function backendsReadyConditions(
     return [
       falseCondition(
         type,
-        hasDeadRule ? reasons.noReadyPods : reasons.someNotReady,
+        hasUnservedRule ? reasons.noReadyPods : reasons.someNotReady,
         [...unready, effect].join(' '),
       ),
     ];
-  return hasDeadRule
+  return hasUnservedRule
     ? [falseCondition(type, reasons.invalid, 'A rule has no valid backend; see ResolvedRefs.')]
     : [];
 }

@@ -1,21 +1,21 @@
 import { objectKey, type IpFamily, type ObjectKey } from '#base';
 import type { GatewayListener, GatewayRecord, ServicePort } from '#cluster';
 import type { Backend, BackendLookups } from '#gateway';
-import { gatewayServiceKeyOf, realServerNameOf } from './object-names.ts';
+import { gatewayVirtualServiceKey, realServerNameOf } from './object-names.ts';
 
 /** What the translation of a Gateway reads from the cluster. */
 export interface GatewayLookup extends BackendLookups {
   /** Families of the endpoints that are ready behind this port of a Service. */
-  readyFamilies(namespace: string, service: string, port: ServicePort): ReadonlySet<IpFamily>;
+  readyEndpointFamilies(namespace: string, service: string, port: ServicePort): ReadonlySet<IpFamily>;
   /** Returns the IP families in which the Gateway can have an address. */
   addressFamilies(gateway: GatewayRecord): readonly IpFamily[];
   /** Returns why all endpoints of a RealServer are rejected, if they are. */
-  rejectionOfAll(realServer: ObjectKey): string | undefined;
+  whyAllEndpointsRejected(realServer: ObjectKey): string | undefined;
   /**
    * Returns the IP families of a VirtualService's addresses, which its endpoints must have too, or undefined if it does
    * not exist.
    */
-  neededFamilies(virtualService: ObjectKey): ReadonlySet<IpFamily> | undefined;
+  virtualServiceFamilies(virtualService: ObjectKey): ReadonlySet<IpFamily> | undefined;
 }
 
 /** Where a backend is used. */
@@ -34,9 +34,9 @@ interface ServersOfPort {
  * Whether any server behind a Service port accepts a listener's clients. If none does, the connections that the route's
  * weights give to this backend are refused.
  */
-export function takesClients(servers: ServersOfPort, usage: BackendUsage, lookup: GatewayLookup): boolean {
+export function hasUsableServer(servers: ServersOfPort, usage: BackendUsage, lookup: GatewayLookup): boolean {
   const { namespace, service, port } = servers;
-  const isReady = lookup.readyFamilies(namespace, service, port).size > 0;
+  const isReady = lookup.readyEndpointFamilies(namespace, service, port).size > 0;
   return isReady && problemOfServers(servers, usage, lookup) === undefined;
 }
 
@@ -62,10 +62,12 @@ function problemOfServers(
   lookup: GatewayLookup,
 ): Pick<Extract<Backend, { kind: 'invalid' }>, 'reason' | 'message'> | undefined {
   const realServer = realServerNameOf(gateway, listener, { namespace, service, port: port.port });
-  const rejection = lookup.rejectionOfAll(objectKey({ namespace: gateway.namespace, name: realServer }));
+  const rejection = lookup.whyAllEndpointsRejected(
+    objectKey({ namespace: gateway.namespace, name: realServer }),
+  );
   if (rejection !== undefined) return { reason: 'EndpointsRefused', message: rejection };
-  const needed = lookup.neededFamilies(gatewayServiceKeyOf(gateway));
-  const ready = [...lookup.readyFamilies(namespace, service, port)];
+  const needed = lookup.virtualServiceFamilies(gatewayVirtualServiceKey(gateway));
+  const ready = [...lookup.readyEndpointFamilies(namespace, service, port)];
   if (needed === undefined || ready.length === 0 || ready.some((family) => needed.has(family)))
     return undefined;
   return {

@@ -19,7 +19,7 @@ import {
 } from '#gateway';
 import { trueCondition, type DesiredCondition } from './own-conditions.ts';
 
-/** `SecretAccessLookups` has the ReferenceGrants and quotas that decide whether a listener may use a Secret. */
+/** Looks up whether a listener may use a Secret (by ReferenceGrants and quotas), and whether the Secret is usable. */
 export interface CertificateLookup extends SecretAccessLookups {
   /**
    * The L7 switches' report on certificates, since only they read Secrets. An empty text means that an object is
@@ -74,7 +74,7 @@ export function checkClientCas(
   const refs = findClientCaRefs(gateway, listener, lookup);
   const problems = refs.flatMap<Omit<CertificateProblem, 'hasNoCertificate'>>((ref) =>
     typeof ref === 'string'
-      ? (checkReported(
+      ? (toReportedProblem(
           caCertificatesKey(ref),
           lookup.report.get(caCertificatesKey(ref)),
           'InvalidCACertificateRef',
@@ -87,7 +87,10 @@ export function checkClientCas(
   return worst && { ...worst, message, hasNoCertificate: problems.length === refs.length };
 }
 
-/** Returns the conditions of a Gateway about client certificates. They exist only with their settings. */
+/**
+ * Returns the conditions of a Gateway about client certificates: those that it demands of clients, and the one that it
+ * presents to backends. Each condition exists only if the Gateway has that setting.
+ */
 export function clientCertificateConditions(
   gateway: GatewayRecord,
   lookup: CertificateLookup,
@@ -102,7 +105,7 @@ export function clientCertificateConditions(
   if (clientCertificateRef === undefined) return modeConditions;
   const problem =
     typeof clientCertificateRef === 'string'
-      ? checkReported(
+      ? toReportedProblem(
           `Secret ${clientCertificateRef}`,
           lookup.report.get(clientCertificateRef),
           'InvalidClientCertificateRef',
@@ -121,7 +124,7 @@ export function clientCertificateConditions(
  * Turns the report of the L7 switches on a Secret or ConfigMap into a problem.
  * @param problem what they report: an empty text if the object is usable, and undefined if they have not checked it yet
  */
-function checkReported(
+function toReportedProblem(
   object: string,
   problem: string | undefined,
   reason: Reason,
@@ -178,7 +181,11 @@ function checkServerCertificates(
   }
   const problems = refs.flatMap((ref): Omit<CertificateProblem, 'hasNoCertificate'>[] => {
     if (ref.kind === 'invalid') return [{ status: 'False', reason: ref.reason, message: ref.message }];
-    const problem = checkReported(`Secret ${ref.secret}`, report.get(ref.secret), 'InvalidCertificateRef');
+    const problem = toReportedProblem(
+      `Secret ${ref.secret}`,
+      report.get(ref.secret),
+      'InvalidCertificateRef',
+    );
     return problem === undefined ? [] : [problem];
   });
   const worst = problems.find(({ status }) => status === 'False') ?? problems[0];

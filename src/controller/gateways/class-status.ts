@@ -10,7 +10,7 @@ export interface GatewayClassStatus {
 }
 
 /** The supported features, as the Gateway API conformance tests name them. */
-const features = [
+const baseFeatures = [
   'Gateway',
   'GatewayAddressEmpty',
   'GatewayStaticAddresses',
@@ -69,14 +69,14 @@ const switchFeatures = [
 ];
 
 /**
- * Computes the status of a GatewayClass. `missing` has the kinds that the API server does not have in a version that we
- * read, and `now` is in RFC 3339.
+ * Computes the status of a GatewayClass. `missingKinds` are the kinds that the API server does not have in a version
+ * that we read, and `now` is in RFC 3339.
  */
 export function classStatus(
   { generation, conditions }: Pick<GatewayClassRecord, 'generation' | 'conditions'>,
   {
     problem,
-    missing,
+    missingKinds,
     hasSwitches,
     hasListenerSets,
     hasRetries,
@@ -84,7 +84,7 @@ export function classStatus(
   }: {
     /** Why the parameters of the class are invalid. */
     readonly problem: Problem | undefined;
-    readonly missing: readonly string[];
+    readonly missingKinds: readonly string[];
     readonly hasSwitches: boolean;
     readonly hasListenerSets: boolean;
     /** Whether the CRD of HTTPRoute has the field for retries. */
@@ -96,18 +96,21 @@ export function classStatus(
     problem === undefined
       ? trueCondition('Accepted', 'Accepted', 'lvs-operator serves Gateways of this class.')
       : falseCondition('Accepted', problem.reason, problem.message),
-    missing.length === 0
+    missingKinds.length === 0
       ? trueCondition('SupportedVersion', 'SupportedVersion', 'The API server has every kind that is needed.')
       : falseCondition(
           'SupportedVersion',
           'UnsupportedVersion',
-          `The API server has no ${missing.join(', ')}. Install the Gateway API 1.6, or the experimental channel of 1.2 to 1.5.`,
+          `The API server has no ${missingKinds.join(', ')}. Install the Gateway API 1.6, or the experimental channel of 1.2 to 1.5.`,
         ),
   ];
   return {
     conditions: withConditions(conditions, desired, { generation, now }),
-    supportedFeatures: [...features, ...(hasSwitches && !missing.includes('HTTPRoute') ? switchFeatures : [])]
-      .filter((name) => !missing.some((kind) => name.startsWith(kind)))
+    supportedFeatures: [
+      ...baseFeatures,
+      ...(hasSwitches && !missingKinds.includes('HTTPRoute') ? switchFeatures : []),
+    ]
+      .filter((name) => !missingKinds.some((kind) => name.startsWith(kind)))
       .filter((name) => hasListenerSets || name !== 'ListenerSet')
       .filter((name) => hasRetries || !name.startsWith('HTTPRouteRetry'))
       .toSorted()

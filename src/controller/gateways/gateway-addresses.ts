@@ -3,14 +3,14 @@ import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '#base'
 import type { GatewayRecord } from '#cluster';
 import { lacksPublicAddress } from '#gateway';
 import {
-  addressesOf,
+  listAnnotatedAddresses,
   annotationKey,
   readAnnotations,
   describeAnnotation,
   areAddressesAmong,
 } from '../services/annotations.ts';
-import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
-import { gatewayServiceKeyOf } from './object-names.ts';
+import { poolWithoutStatus, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { gatewayVirtualServiceKey } from './object-names.ts';
 
 const ipFamilies: readonly IpFamily[] = ['IPv4', 'IPv6'];
 
@@ -26,7 +26,7 @@ export function addressFields(gateway: GatewayRecord, available: readonly IpFami
   const families = namedFamilies(gateway) ?? available;
   const poolField = pool === undefined ? {} : { pool };
   const shared = sharedAs === undefined ? {} : { sharedAs };
-  const poolAddressCount = countPoolChosen(gateway);
+  const poolAddressCount = countPoolChosenAddresses(gateway);
   const isOfEachFamily = poolAddressCount === 'OfEachFamily';
   const missing = families.filter((family) => !named.some((ip) => familyOf(ip) === family));
   const requestedFamilies = isOfEachFamily
@@ -68,11 +68,11 @@ export function addressProblems(gateway: GatewayRecord): readonly Problem[] {
     return [{ reason: 'UnsupportedAddress', message }];
   }
   const named = namedAddresses(gateway);
-  if (!areAddressesAmong(addressesOf(readAnnotations(gateway)) ?? [], named)) {
+  if (!areAddressesAmong(listAnnotatedAddresses(readAnnotations(gateway)) ?? [], named)) {
     const message = 'spec.addresses and the annotation name different addresses. Remove the annotation.';
     return [{ reason: 'AddressNamedTwice', message }];
   }
-  if (namedFamilies(gateway) !== undefined && countPoolChosen(gateway) === 0) {
+  if (namedFamilies(gateway) !== undefined && countPoolChosenAddresses(gateway) === 0) {
     const message =
       `${describeAnnotation('address-families')} applies only to addresses that AddressPools choose, ` +
       'but all are set explicitly. Remove it.';
@@ -90,19 +90,19 @@ export function availableFamilies(
   { addressPools, serviceCidrs, namespaces, virtualServices }: TrackedKinds,
 ): readonly IpFamily[] {
   const { namespace } = gateway;
-  const { 'address-pool': named } = readAnnotations(gateway);
+  const { 'address-pool': poolName } = readAnnotations(gateway);
   const labels = namespaces.store.get(namespace)?.labels;
   const inPools = new Set(
-    // `poolOutline` leaves out the status of a pool, so that a change of it does not wake this reconcile.
-    [...addressPools.store.part(poolOutline).values()]
-      .filter(({ name, spec }) => (named === undefined ? spec.default : name === named))
+    // `poolWithoutStatus` leaves out the status of a pool, so that a change of it does not wake this reconcile.
+    [...addressPools.store.part(poolWithoutStatus).values()]
+      .filter(({ name, spec }) => (poolName === undefined ? spec.default : name === poolName))
       .filter(({ spec }) => isNamespaceAdmitted(spec, namespace, labels))
       .flatMap(({ spec }) => spec.addresses.map(({ first }) => ipFamily(first))),
   );
   const serviceFamilies = new Set(
     [...serviceCidrs.store.values()].flatMap(({ cidrs }) => cidrs.map(({ address }) => ipFamily(address))),
   );
-  const virtualService = virtualServices.store.get(gatewayServiceKeyOf(gateway));
+  const virtualService = virtualServices.store.get(gatewayVirtualServiceKey(gateway));
   const held = new Set(
     virtualService && readVirtualServiceStatus(virtualService).addresses.map(({ ip }) => ipFamily(ip)),
   );
@@ -118,14 +118,14 @@ export function availableFamilies(
 /** Returns the addresses that the user specified, in the spec or the annotation. */
 export function namedAddresses(gateway: GatewayRecord): readonly string[] {
   const named = gateway.addresses.flatMap(({ value }) => (value === '' ? [] : [value]));
-  return named.length > 0 ? named : (addressesOf(readAnnotations(gateway)) ?? []);
+  return named.length > 0 ? named : (listAnnotatedAddresses(readAnnotations(gateway)) ?? []);
 }
 
 /**
  * Returns how many addresses AddressPools choose: one for each entry of `spec.addresses` without a value. If the
  * Gateway names no address and has at most one such entry, they choose one of each family.
  */
-function countPoolChosen(gateway: GatewayRecord): number | 'OfEachFamily' {
+function countPoolChosenAddresses(gateway: GatewayRecord): number | 'OfEachFamily' {
   const emptyEntries = gateway.addresses.filter(({ value }) => value === '').length;
   return emptyEntries <= 1 && namedAddresses(gateway).length === 0 ? 'OfEachFamily' : emptyEntries;
 }

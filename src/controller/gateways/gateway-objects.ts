@@ -21,13 +21,13 @@ import {
 import { localPodForwarding } from '../services/node-address.ts';
 import type { DesiredObject } from '../services/owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from '../services/policies.ts';
-import { nodeCheck } from '../services/node-check.ts';
-import { takesClients, type GatewayLookup } from './backend-servers.ts';
+import { nodeHealthCheck } from '../services/node-check.ts';
+import { hasUsableServer, type GatewayLookup } from './backend-servers.ts';
 import { isUnusedTlsListener } from './certificate-status.ts';
 import { addressFields, addressProblems } from './gateway-addresses.ts';
 import { realServerNameOf, switchServerNameOf, virtualServiceNameOf } from './object-names.ts';
 import type { SwitchServiceRef } from './switch-services.ts';
-import { sharesOf, type Share } from './shares.ts';
+import { divideAmongBackends, type Share } from './shares.ts';
 
 export interface DesiredGatewayObjects {
   /** The VirtualService first, then its RealServers. Empty if no listener accepts clients. */
@@ -49,7 +49,7 @@ export interface GatewayObjectsInput {
   readonly switches: SwitchServiceRef | undefined;
   /** The `healthCheckNodePort` on which nodes report whether they run an L7 switch, if it is known yet. */
   readonly nodeHealthPort?: number | undefined;
-  /** Whether it has or will get the address of a node. @default false */
+  /** Whether the Gateway has or will get the address of a node. @default false */
   readonly isOnNode?: boolean;
 }
 
@@ -63,7 +63,7 @@ export function gatewayObjects(
     ...unknownAnnotations(gateway, 'Gateway'),
     ...addressProblems(gateway),
     ...forwardingProblems(gateway, served, isOnNode),
-    ...countingProblems(served, policy),
+    ...serverCountingProblems(served, policy),
   ];
   const granted = new Map<string, string>();
   if (served.length === 0) return { objects: [], problems, granted, switchedPorts: [] };
@@ -77,7 +77,7 @@ export function gatewayObjects(
       objects.push({
         type,
         name: objectName,
-        written: rawSpec,
+        specWithoutDefaults: rawSpec,
         spec: parsed.resource.spec as DesiredObject['spec'],
       });
     else problems.push(...parsed.problems.map((problem) => toGatewayProblem(problem, gateway, policy)));
@@ -105,7 +105,7 @@ export function gatewayObjects(
       add(realServerType, objectName, {
         virtualServiceRef: { name, port: portNameOf(listener) },
         serviceRef: { ...switches, port },
-        healthCheck: deliversToNodes(gateway) ? nodeCheck(nodeHealthPort) : switchCheck(served, port),
+        healthCheck: deliversToNodes(gateway) ? nodeHealthCheck(nodeHealthPort) : switchCheck(served, port),
       });
       granted.set(objectName, objectKey(switches));
     }
@@ -115,10 +115,10 @@ export function gatewayObjects(
     const port = portNameOf(listener);
     // A share is a backend's part of the listener's clients. The parts of unusable backends form one share whose
     // connections are refused.
-    const shares = sharesOf(
+    const shares = divideAmongBackends(
       findBackends(route, lookup),
       ({ ref: { namespace, name: service }, port: target }) =>
-        takesClients({ namespace, service, port: target }, { gateway, listener }, lookup),
+        hasUsableServer({ namespace, service, port: target }, { gateway, listener }, lookup),
     );
     for (const share of shares) {
       // A server that refuses connections has none open, so a least-connection scheduler would send it nearly all
@@ -183,9 +183,9 @@ function forwardingProblems(
     const message = `${describeAnnotation('forwarding')} is NAT, but no AddressPool with announce.node gives this Gateway in namespace ${gateway.namespace} its address. A VIP needs DR or TUN.`;
     return [{ reason: 'DeliveryMismatch', message }];
   }
-  const other = served.find(({ listener }) => !needsSwitch(listener));
-  if (!deliversToNodes(gateway) || other === undefined) return [];
-  const { name, protocol } = other.listener;
+  const l4Listener = served.find(({ listener }) => !needsSwitch(listener));
+  if (!deliversToNodes(gateway) || l4Listener === undefined) return [];
+  const { name, protocol } = l4Listener.listener;
   const message =
     `${describeAnnotation('forwarding')} applies to L7 switch listeners, and listener ${name} is for ${protocol}. ` +
     'Give it a Gateway of its own.';
@@ -197,7 +197,7 @@ function forwardingProblems(
  * Directors count a port's real servers, which are pods for L4 but L7 switches for L7, where the L7 switches count the
  * pods.
  */
-function countingProblems(served: readonly AttachedListener[], policy: AppliedPolicy): Problem[] {
+function serverCountingProblems(served: readonly AttachedListener[], policy: AppliedPolicy): Problem[] {
   const l7Listener = served.find(({ listener }) => needsSwitch(listener));
   const l4Listener = served.find(({ listener }) => !needsSwitch(listener));
   const field = serverCountingFields.find((name) => policy.fields[name] !== undefined);

@@ -80,7 +80,7 @@ import { getsNodeAddress, isNodeAddress, readPools } from '../services/node-addr
 import type { AppliedPolicy } from '../services/policies.ts';
 import { RepeatedWarnings } from '../services/repeated-warnings.ts';
 import { invalidRangesProblem, type EnforcedRanges } from '../services/source-ranges.ts';
-import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolWithoutStatus, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';
 import { checkBackendServers } from './backend-servers.ts';
 import { classStatus } from './class-status.ts';
@@ -96,8 +96,8 @@ import {
 } from './gateway-objects.ts';
 import { gatewayStatus, withoutAddresses, type GatewayStatusInput } from './gateway-status.ts';
 import { IngressReconciler } from './ingress-reconciler.ts';
-import { listenerSetStatuses, orphanedSetStatus } from './listener-set-status.ts';
-import { gatewayServiceKeyOf, virtualServiceNameOf } from './object-names.ts';
+import { createListenerSetStatusOf, orphanedSetStatus } from './listener-set-status.ts';
+import { gatewayVirtualServiceKey, virtualServiceNameOf } from './object-names.ts';
 import { policyOf, problemOfParameters, problemOfProxySenders } from './parameters.ts';
 import { quotasKind, RouteQuotas } from './route-quotas.ts';
 import { isGatewayRejected, routeParents } from './route-status.ts';
@@ -167,7 +167,7 @@ export class GatewayReconciler {
   /** Tracks when a Gateway has completed a change from SNAT to a method that keeps client addresses. */
   readonly #snatEnds: SnatEndTracker;
   /** The older routes that take all clients of another route. */
-  readonly #winners = new RouteWinners();
+  readonly #routeWinners = new RouteWinners();
   readonly #quotas: RouteQuotas;
   readonly #ingresses: IngressReconciler;
   readonly #warnings: RepeatedWarnings;
@@ -201,7 +201,7 @@ export class GatewayReconciler {
         case gatewayClassType.kind:
           return await this.#reconcileClass(kinds.gatewayClasses.store.entry(name), signal);
         case listenerSetType.kind:
-          return await this.#reconcileOrphanedSet(name, signal);
+          return await this.#reconcileOrphanedListenerSet(name, signal);
         case ingressType.kind:
           return await this.#ingresses.reconcile(name, signal);
         case backendTlsPolicyType.kind:
@@ -228,7 +228,7 @@ export class GatewayReconciler {
     const { object: gatewayClass } = entry;
     const status = classStatus(gatewayClass, {
       problem: problemOfParameters(gatewayClass, this.#options.kinds.balancingPolicies.store),
-      missing: missingKinds(this.#options.kinds),
+      missingKinds: missingKinds(this.#options.kinds),
       ...listenerRules(this.#options.kinds),
       hasListenerSets: !this.#options.kinds.listenerSets.isAbsent,
       hasRetries: [...(this.#options.kinds.routeDefinitions?.store.values() ?? [])].some(
@@ -256,7 +256,7 @@ export class GatewayReconciler {
     const entry = kinds.gateways.store.entry(key);
     // Its owned objects are garbage-collected with it, and anything written now would be orphaned.
     if (entry === undefined || entry.object.isDeleting || kinds.gateways.isAbsent) {
-      this.#winners.forget(key);
+      this.#routeWinners.forget(key);
       this.#ingresses.forget(key);
       this.#warnings.forget(key);
       this.#ports.forget(key);
@@ -270,7 +270,7 @@ export class GatewayReconciler {
         this.#isOfOurClass(entry.object) &&
         this.#virtualServiceOf(entry.object) === undefined
       )
-        await this.#withdraw(entry, signal);
+        await this.#withdrawAddresses(entry, signal);
       return done;
     }
     const gateway = entry.object;
@@ -281,7 +281,7 @@ export class GatewayReconciler {
     if (isOfOurClass === undefined) await this.#applySourceRanges(gateway, signal);
     else {
       grants.set(key, new Map());
-      if (this.#virtualServiceOf(gateway) !== undefined) await this.#withdraw(entry, signal);
+      if (this.#virtualServiceOf(gateway) !== undefined) await this.#withdrawAddresses(entry, signal);
       await this.#removeAll(gateway, signal);
       await this.#switches?.remove(key);
     }
@@ -293,8 +293,10 @@ export class GatewayReconciler {
     const { key, object: gateway } = entry;
     const listeners = this.#listenersOf(gateway);
     const canWriteStatus = this.#canWriteStatus(gateway);
-    const sets = listenerSetsBy(kinds, 'gateway', key).filter((set) => this.#canWriteStatus(gateway, set));
-    for (const route of this.#winners.update(key, listeners)) this.#options.enqueue(route);
+    const listenerSets = listenerSetsBy(kinds, 'gateway', key).filter((set) =>
+      this.#canWriteStatus(gateway, set),
+    );
+    for (const route of this.#routeWinners.update(key, listeners)) this.#options.enqueue(route);
     const policy = this.#policyOf(gateway);
     const switches = this.#switches?.refOf(key);
     // `gatewayObjects` needs to know whether the Gateway has or will get the address of a node instead of a VIP.
@@ -315,29 +317,29 @@ export class GatewayReconciler {
       nodeHealthPort: switchService?.healthCheckNodePort,
     });
     // The forwarding method with which this Gateway could keep client addresses.
-    const method = isOnNode ? 'NAT' : 'DR';
+    const preservingMethod = isOnNode ? 'NAT' : 'DR';
     // `switchedPorts` are the ports that are forwarded to the L7 switches.
     const proxyProtocolProblem =
       desired.switchedPorts.length === 0
         ? undefined
-        : problemOfProxySenders(policy, findSnatRemedy(gateway, method), kinds);
+        : problemOfProxySenders(policy, findSnatRemedy(gateway, preservingMethod), kinds);
     const problems = [
-      ...this.#problemsOf(gateway),
+      ...this.#findParameterProblems(gateway),
       ...desired.problems,
       ...(proxyProtocolProblem ? [proxyProtocolProblem] : []),
     ];
     if (problems.length === 0)
-      problems.push(...(await this.#problemsOfNames(gateway, desired.objects, signal)));
+      problems.push(...(await this.#findNameConflicts(gateway, desired.objects, signal)));
     if (problems.length === 0)
       problems.push(...(this.#switches?.checkPortQuotas(key, desired.switchedPorts.length) ?? []));
     const desiredVirtualService = desired.objects.find(({ type }) => type === virtualServiceType);
-    // `isPublished` says whether the Service in front of the L7 switches already tells them that client addresses are
+    // `areSwitchesInformed` says whether the Service in front of the L7 switches already tells them that client addresses are
     // kept.
     const { keepsClients: keepsClientIps, waitMs: snatWaitMs = Infinity } = this.#snatEnds.evaluate(key, {
-      wantsClientIps: keepsClientAddresses(gateway, method),
-      isPublished: switchService?.keepsClients === true,
+      wantsClientIps: keepsClientAddresses(gateway, preservingMethod),
+      areSwitchesInformed: switchService?.keepsClients === true,
       virtualService: this.#virtualServiceOf(gateway),
-      wanted: desiredVirtualService?.spec,
+      desiredSpec: desiredVirtualService?.spec,
     });
     let result = done;
     const rejection = await catchRejection(async () => {
@@ -345,22 +347,22 @@ export class GatewayReconciler {
       // other problems, so that the previous objects stop serving.
       if (problems.length === 0 || lacksPublicAddress(gateway))
         result = await this.#serve(gateway, { ...desired, keepsClients: keepsClientIps }, signal);
-      // Only the source ranges are applied. `isClosed` means that they admit no client, because those that the user
+      // Only the source ranges are applied. `admitsNoClient` means that they admit no client, because those that the user
       // wrote cannot be served.
-      else if ((await this.#applySourceRanges(gateway, signal))?.isClosed === true)
+      else if ((await this.#applySourceRanges(gateway, signal))?.admitsNoClient === true)
         problems.push(invalidRangesProblem);
     });
     const virtualService = this.#virtualServiceOf(gateway);
     const { closed: closedPorts, waitMs } = this.#ports.evaluate(gateway, listeners, virtualService);
     const input: GatewayStatusInput = {
       gateway,
-      method,
+      clientIpMethod: preservingMethod,
       listeners,
       problems,
-      wanted: desiredVirtualService?.spec as VirtualServiceSpec | undefined,
+      desiredSpec: desiredVirtualService?.spec as VirtualServiceSpec | undefined,
       unsupportedSettings: listUnappliedSettings(policy.fields),
       virtualService,
-      rejection: rejection && describeRejection(rejection),
+      writeRejection: rejection && describeRejection(rejection),
       cluster: {
         missingKinds: missingKinds(kinds),
         areSwitchesDown: switches !== undefined && hasNoReadyPod(kinds, objectKey(switches)),
@@ -382,12 +384,14 @@ export class GatewayReconciler {
     const status = gatewayStatus(input);
     if (canWriteStatus && !isEqualJson(status, gateway.status))
       await this.#writeStatus(gatewayType, entry, status, signal);
-    if (sets.length > 0)
-      await this.#writeListenerSetStatuses(sets, listenerSetStatuses(input, status), signal);
+    if (listenerSets.length > 0)
+      await this.#writeListenerSetStatuses(listenerSets, createListenerSetStatusOf(input, status), signal);
     if (rejection !== undefined) throw rejection;
-    const waits = [result, this.#warn(gateway, status), requeueWhenStalled(status.conditions, input.now)].map(
-      (wait) => (wait.kind === 'again' ? wait.afterMs : Infinity),
-    );
+    const waits = [
+      result,
+      this.#recordWarnings(gateway, status),
+      requeueWhenStalled(status.conditions, input.now),
+    ].map((wait) => (wait.kind === 'again' ? wait.afterMs : Infinity));
     const afterMs = Math.min(...waits, snatWaitMs, waitMs ?? Infinity);
     return afterMs === Infinity ? done : { kind: 'again', afterMs };
   }
@@ -397,7 +401,7 @@ export class GatewayReconciler {
    */
   async #writeListenerSetStatuses(
     sets: readonly ListenerSetRecord[],
-    statusOf: ReturnType<typeof listenerSetStatuses>,
+    statusOf: ReturnType<typeof createListenerSetStatusOf>,
     signal: AbortSignal,
   ): Promise<void> {
     for (const set of sets) {
@@ -411,7 +415,7 @@ export class GatewayReconciler {
   }
 
   /** Withdraws our status from a ListenerSet whose Gateway is gone. */
-  async #reconcileOrphanedSet(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
+  async #reconcileOrphanedListenerSet(key: ObjectKey, signal: AbortSignal): Promise<WorkResult> {
     const { listenerSets, gateways } = this.#options.kinds;
     const entry = listenerSets.store.entry(key);
     if (entry === undefined || gateways.store.part(gatewayOutline).get(entry.object.gateway ?? ''))
@@ -429,9 +433,10 @@ export class GatewayReconciler {
   }
 
   /**
-   * Whether the status of a Gateway or ListenerSet may be written now. Under the quotas of the L7 switches, the routes
-   * of an edited one (whose status is older than its spec) rank behind those of other Gateways, but only until it has a
-   * new status. So that status waits until the routes that no longer fit have been rejected in their own statuses.
+   * Whether the status of a Gateway or ListenerSet may be written now. It counts as edited while its status is older
+   * than its spec. Under the quotas of the L7 switches, the routes of an edited one rank behind those of other
+   * Gateways, and a new status ends that. So the new status waits until the routes that no longer fit have been
+   * rejected in their own statuses.
    */
   #canWriteStatus(
     gateway: GatewayRecord,
@@ -447,19 +452,19 @@ export class GatewayReconciler {
    * Records warning events about the Gateway's addresses and annotations. Captured addresses are VIPs that a Service
    * lists in `externalIPs`, and hints are the annotations of other load balancers.
    */
-  #warn(gateway: GatewayRecord, status: GatewayStatus): WorkResult {
+  #recordWarnings(gateway: GatewayRecord, status: GatewayStatus): WorkResult {
     const { namespace, name, uid } = gateway;
     const { addressPools, servicePorts } = this.#options.kinds;
     const regarding = { apiVersion: apiVersionOf(gatewayType), kind: gatewayType.kind, namespace, name, uid };
     const publishedIps = gateway.status.addresses.map(({ value }) => value);
     const next = status.addresses.map(({ value }) => value);
-    const granted = this.#assignedAddressesOf(gateway);
+    const assignedIps = this.#assignedAddressesOf(gateway);
     return this.#warnings.update(regarding, [
       ...warnOfCapturedAddresses(publishedIps, servicePorts.store),
-      ...warnOfIgnoredHints('Gateway', gateway, granted, addressPools.store),
+      ...warnOfIgnoredHints('Gateway', gateway, assignedIps, addressPools.store),
       ...misplacedAnnotations(gateway),
       ...warnOfWrongKindAnnotations(gateway, 'Gateway'),
-      ...warnOfLostAddresses('Gateway', { known: publishedIps, next }, granted),
+      ...warnOfLostAddresses('Gateway', { known: publishedIps, next }, assignedIps),
     ]);
   }
 
@@ -479,13 +484,13 @@ export class GatewayReconciler {
   }
 
   /** Removes our addresses from the status of a Gateway that we no longer serve. */
-  async #withdraw(entry: StoreEntry<GatewayRecord>, signal: AbortSignal): Promise<void> {
+  async #withdrawAddresses(entry: StoreEntry<GatewayRecord>, signal: AbortSignal): Promise<void> {
     const status = withoutAddresses(entry.object, this.#virtualServiceOf(entry.object), this.#now());
     if (status !== undefined) await this.#writeStatus(gatewayType, entry, status, signal);
   }
 
   #virtualServiceOf(gateway: GatewayRecord): VirtualServiceResource | undefined {
-    const key = gatewayServiceKeyOf(gateway);
+    const key = gatewayVirtualServiceKey(gateway);
     const found = this.#options.kinds.virtualServices.store.get(key);
     return found?.metadata.controller?.uid === gateway.uid ? found : undefined;
   }
@@ -495,7 +500,7 @@ export class GatewayReconciler {
     return policyOf(gateway, gatewayClasses.store.get(gateway.className), balancingPolicies.store);
   }
 
-  #problemsOf(gateway: GatewayRecord): readonly Problem[] {
+  #findParameterProblems(gateway: GatewayRecord): readonly Problem[] {
     const { gatewayClasses, balancingPolicies } = this.#options.kinds;
     const gatewayClass = gatewayClasses.store.get(gateway.className);
     const { store } = balancingPolicies;
@@ -504,12 +509,12 @@ export class GatewayReconciler {
     return problem === undefined ? [] : [problem];
   }
 
-  async #problemsOfNames(
+  async #findNameConflicts(
     gateway: GatewayRecord,
     objects: readonly DesiredObject[],
     signal: AbortSignal,
   ): Promise<readonly Problem[]> {
-    const foreign = await this.#objects.findForeign(gateway, objects, signal);
+    const foreign = await this.#objects.findNameCollisions(gateway, objects, signal);
     return foreign.slice(0, 1).map(({ type: { kind }, name }) => ({
       reason: 'NameTaken',
       message: `There is a ${kind} ${name} that belongs to no Gateway. Delete it or rename the Gateway.`,
@@ -579,7 +584,7 @@ export class GatewayReconciler {
 
   async #removeAll(gateway: GatewayRecord, signal: AbortSignal): Promise<void> {
     const { namespace, uid } = gateway;
-    const key = gatewayServiceKeyOf(gateway);
+    const key = gatewayVirtualServiceKey(gateway);
     for (const { metadata } of this.#options.kinds.realServers.store.byIndex('virtualService', key))
       await this.#objects.remove(realServerType, objectKey({ namespace, name: metadata.name }), uid, signal);
     await this.#objects.remove(virtualServiceType, key, uid, signal);
@@ -596,34 +601,37 @@ export class GatewayReconciler {
     const lookup = createGatewayLookup(kinds);
     const backends = findBackends(route, lookup);
     // The parents whose GatewayClass is missing. Their status entries stay as they are.
-    const undecided: ParentRef[] = [];
+    const parentsWithoutClass: ParentRef[] = [];
     const evaluated = route.parentRefs.flatMap((parentRef) => {
       const gateway = gatewayOfParent(parentRef, kinds);
       if (gateway === undefined) return [];
       const isOfOurClass = this.#isOfOurClass(gateway);
-      if (isOfOurClass === undefined) undecided.push(parentRef);
+      if (isOfOurClass === undefined) parentsWithoutClass.push(parentRef);
       if (isOfOurClass !== true) return [];
       // The listeners of ListenerSets are read only for a route that names one, so that other routes do not depend on
       // them.
       const withSetListeners = isListenerSet(parentRef) ? gatewayWithListenerSets(gateway, kinds) : gateway;
       const listeners = validateListeners(withSetListeners, listenerRules(kinds));
       const key = objectKey(gateway);
-      if (!this.#winners.isKnown(key)) this.#winners.update(key, this.#listenersOf(gateway));
+      if (!this.#routeWinners.isKnown(key)) this.#routeWinners.update(key, this.#listenersOf(gateway));
       const attachment = this.#quotas.applyTo(
         attachRoute(route, parentRef, gateway, { listeners, labelsOf: namespaceLabelLookup(kinds) }),
         route,
         key,
       );
       const isL4Route = route.kind === 'TCPRoute' || route.kind === 'UDPRoute';
-      const shareNote = isL4Route
+      const redistributionNote = isL4Route
         ? describeRedistributedShare(schedulerOf(gateway, this.#policyOf(gateway)))
         : undefined;
       const usages = (attachment.kind === 'attached' ? attachment.listeners : [])
         .filter(({ listener }) => !needsSwitch(listener))
         .map(({ listener }) => ({ gateway, listener }));
       const checked = checkBackendServers(backends, usages, lookup);
-      const method = clientPreservingMethod(gateway, kinds.addressPools.store.part(poolOutline).values());
-      const winners = this.#winners.winnersOver(route, key);
+      const method = clientPreservingMethod(
+        gateway,
+        kinds.addressPools.store.part(poolWithoutStatus).values(),
+      );
+      const olderRouteByListener = this.#routeWinners.winnersOver(route, key);
       return [
         {
           parentRef,
@@ -631,14 +639,14 @@ export class GatewayReconciler {
           isGatewayRejected: isGatewayRejected(gateway),
           isBehindNat: !keepsClientAddresses(gateway, method),
           method,
-          winners,
+          olderRouteByListener,
           backends: checked,
           readiness: readinessOf(route, checked, lookup, (backend) => dnsProblemOf(kinds, backend)),
-          shareNote,
+          redistributionNote,
         },
       ];
     });
-    const parents = routeParents(route, evaluated, { undecided, now: this.#now() });
+    const parents = routeParents(route, evaluated, { parentsWithoutClass, now: this.#now() });
     if (!isEqualJson(parents, route.parents)) await this.#writeStatus(type, entry, { parents }, signal);
     return done;
   }
@@ -659,7 +667,7 @@ export class GatewayReconciler {
     const ancestors = policyAncestors(policy, {
       gateways,
       policies: policies.store.byIndex('namespace', namespace),
-      problemOf: (key) => certificateReport(kinds).get(caCertificatesKey(key)),
+      caProblemOf: (key) => certificateReport(kinds).get(caCertificatesKey(key)),
       service: (name) => kinds.servicePorts.store.get(objectKey({ namespace, name })),
       now: this.#now(),
     });

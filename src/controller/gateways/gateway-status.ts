@@ -22,7 +22,7 @@ import type {
 import { isIngressRoute, lacksPublicAddress, needsSwitch, type AttachedListener } from '#gateway';
 import { annotationKey, readAnnotations } from '../services/annotations.ts';
 import { addressNotKept } from '../addresses/assign-addresses.ts';
-import { uninstalled } from '../status/uninstalled.ts';
+import { uninstalledCondition } from '../status/uninstalled.ts';
 import {
   checkClientCas,
   checkListenerCertificates,
@@ -37,20 +37,20 @@ import { falseCondition, trueCondition, withConditions, type DesiredCondition } 
 
 export interface GatewayStatusInput {
   /** The forwarding method that would keep client addresses, for advice in messages. @default DR */
-  readonly method?: string;
+  readonly clientIpMethod?: string;
   readonly gateway: GatewayRecord;
   /** All listeners, including those of its ListenerSets, whose problems do not show in the Gateway's status. */
   readonly listeners: readonly AttachedListener[];
   /** Why the spec as a whole is not accepted. */
   readonly problems: readonly Problem[];
   /** The desired spec of the VirtualService, or undefined if the Gateway needs none. */
-  readonly wanted: VirtualServiceResource['spec'] | undefined;
+  readonly desiredSpec: VirtualServiceResource['spec'] | undefined;
   /** Messages about the parts of its policy that L7 switches do not support. */
   readonly unsupportedSettings: readonly string[];
   /** The stored VirtualService, if there is one. */
   readonly virtualService: VirtualServiceResource | undefined;
   /** Why the API server does not store the generated objects. */
-  readonly rejection: Problem | undefined;
+  readonly writeRejection: Problem | undefined;
   /** What listeners need from the cluster, such as the CRDs of routes and ready L7 switches. */
   readonly cluster: ListenerPrerequisites;
   readonly certificates: CertificateLookup;
@@ -79,40 +79,40 @@ export function gatewayStatus(input: GatewayStatusInput): GatewayStatus {
     ...clientsServedConditions,
     ...warningsCondition([
       ...(hasNoPublicAddress ? [] : routabilityProblems(gateway)),
-      ...readWarnings(serviceStatus?.conditions ?? []).filter(isOfGateway),
+      ...readWarnings(serviceStatus?.conditions ?? []).filter(isGatewayWideWarning),
     ]),
     ...clientCertificateConditions(gateway, input.certificates),
   ];
-  const serving =
+  const servingSetListeners =
     accepted.status === 'True'
-      ? listeners.filter((attached) => !isOfGatewaySpec(attached) && !isListenerBroken(attached, input))
+      ? listeners.filter((attached) => !isInGatewaySpec(attached) && !isListenerBroken(attached, input))
       : [];
-  const attachedListenerSets = new Set(serving.map(({ listener }) => listener.origin?.set)).size;
+  const attachedListenerSets = new Set(servingSetListeners.map(({ listener }) => listener.origin?.set)).size;
   const conditions = withConditions(status.conditions, desired, { generation, now }).filter(
     ({ type }) =>
       !transientTypes.includes(type) || desired.some((desiredCondition) => desiredCondition.type === type),
   );
   const failed = [accepted, programmed].find((condition) => condition.status !== 'True');
   // The Gateway API asks for the reason Invalid even if the certificate is about to be issued.
-  const isAwaiting = directorsCondition.status === 'True' && awaitsCertificate(input);
+  const isAwaitingCertificate = directorsCondition.status === 'True' && awaitsCertificate(input);
   // The blocker is what keeps the Gateway from working. `withReconcilingOrStalled` turns it into the condition Reconciling
   // or Stalled.
   const blocker = failed && {
-    ...toBlocker(isAwaiting ? { ...failed, reason: 'Pending' } : failed, serviceStatus),
+    ...toBlocker(isAwaitingCertificate ? { ...failed, reason: 'Pending' } : failed, serviceStatus),
     observedGeneration: generation,
   };
   return {
     conditions: withReconcilingOrStalled(conditions, blocker, { stored: status.conditions, now }),
     addresses: hasNoPublicAddress ? [] : addressesOf(status.addresses, serviceStatus),
     listeners: listeners
-      .filter(isOfGatewaySpec)
+      .filter(isInGatewaySpec)
       .map((listener) => listenerStatus(listener, directorsCondition, input, gateway)),
     ...((attachedListenerSets > 0 || 'attachedListenerSets' in status) && { attachedListenerSets }),
   };
 }
 
 /** Returns a function that computes the status of a listener of a ListenerSet. */
-export function listenerStatuses(input: GatewayStatusInput) {
+export function createListenerStatusOf(input: GatewayStatusInput) {
   const serviceStatus = input.virtualService && readVirtualServiceStatus(input.virtualService);
   const directorsCondition = programmedCondition(input, acceptedCondition(input), serviceStatus);
   return (attached: AttachedListener, set: ListenerSetRecord) =>
@@ -123,12 +123,12 @@ export function listenerStatuses(input: GatewayStatusInput) {
  * Whether a warning of the VirtualService belongs in the Gateway's status. Listeners and routes report the faults of
  * single ports and backends themselves.
  */
-function isOfGateway(warning: Problem): boolean {
+function isGatewayWideWarning(warning: Problem): boolean {
   return !isRealServerWarning(warning) && warning.reason !== 'PortDown';
 }
 
 /** Whether a listener is in the Gateway's own spec, and not in a ListenerSet. */
-function isOfGatewaySpec({ listener }: AttachedListener): boolean {
+function isInGatewaySpec({ listener }: AttachedListener): boolean {
   return listener.origin === undefined;
 }
 
@@ -166,7 +166,10 @@ export function withoutAddresses(
   };
 }
 
-/** The conditions that exist only while something is unfinished or wrong, or with a setting. */
+/**
+ * The conditions that a Gateway has only at times: while something is unfinished or wrong, or while its spec has the
+ * setting that they concern.
+ */
 const transientTypes: readonly string[] = [
   'ClientsServed',
   'Warnings',
@@ -189,7 +192,7 @@ function toBlocker({ reason, message }: Problem, serviceStatus: VirtualServiceSt
 
 function awaitsCertificate({ gateway, listeners, certificates }: GatewayStatusInput): boolean {
   return listeners
-    .filter((attached) => attached.problem === undefined && isOfGatewaySpec(attached))
+    .filter((attached) => attached.problem === undefined && isInGatewaySpec(attached))
     .some((attached) => checkListenerCertificates(gateway, attached, certificates)?.isAwaited === true);
 }
 
@@ -205,7 +208,7 @@ function acceptedCondition({
     const message = problems.map((problem) => problem.message).join(' ');
     return falseCondition(type, first.reason, message);
   }
-  const gatewayListeners = listeners.filter(isOfGatewaySpec);
+  const gatewayListeners = listeners.filter(isInGatewaySpec);
   const rejected = gatewayListeners.filter(({ problem }) => problem !== undefined);
   const broken = gatewayListeners.filter((attached) => isListenerBroken(attached, { gateway, certificates }));
   if (broken.length === 0) return trueCondition(type, 'Accepted', 'All listeners are accepted.');
@@ -219,7 +222,7 @@ function acceptedCondition({
 }
 
 function programmedCondition(
-  { gateway, listeners, wanted, virtualService, rejection: writeRejection, cluster }: GatewayStatusInput,
+  { gateway, listeners, desiredSpec, virtualService, writeRejection, cluster }: GatewayStatusInput,
   accepted: DesiredCondition,
   status: VirtualServiceStatus | undefined,
 ): DesiredCondition {
@@ -239,7 +242,7 @@ function programmedCondition(
   if (
     status === undefined ||
     status.observedGeneration !== virtualService?.metadata.generation ||
-    !isEqualJson(virtualService?.spec, wanted)
+    !isEqualJson(virtualService?.spec, desiredSpec)
   )
     return falseCondition(type, 'Pending', 'The directors have not programmed the current listeners yet.');
   const failed = status.conditions.filter(({ status: conditionStatus }) => conditionStatus === 'False');
@@ -269,7 +272,7 @@ function programmedCondition(
  */
 function findNotListeningCondition(input: GatewayStatusInput): DesiredCondition | undefined {
   const problems = input.listeners
-    .filter((attached) => attached.problem === undefined && isOfGatewaySpec(attached))
+    .filter((attached) => attached.problem === undefined && isInGatewaySpec(attached))
     .filter((attached) => !isUnusedTlsListener(attached))
     .map((listener) => findListenerProblem(listener, input));
   const firstProblem =
@@ -329,7 +332,7 @@ function addressesOf(
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
   if (status === undefined || accepted === undefined || accepted.reason === addressNotKept) return published;
   const { addresses, conditions, counts } = status;
-  if (conditions.some(({ reason }) => reason === uninstalled.reason)) return [];
+  if (conditions.some(({ reason }) => reason === uninstalledCondition.reason)) return [];
   const isServed = (counts?.programmed ?? 0) > 0;
   return addresses
     .filter(({ ip }) => isServed || published.some(({ value }) => value === ip))
@@ -342,12 +345,12 @@ function listenerNotes(
   {
     gateway,
     unsupportedSettings,
-    method = 'DR',
-  }: Pick<GatewayStatusInput, 'gateway' | 'unsupportedSettings' | 'method'>,
+    clientIpMethod = 'DR',
+  }: Pick<GatewayStatusInput, 'gateway' | 'unsupportedSettings' | 'clientIpMethod'>,
 ): readonly string[] {
   if (!needsSwitch(listener)) return [];
   const annotation = annotationKey('forwarding');
-  const snatNote = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: ${method} it has the client's.`;
+  const snatNote = `X-Forwarded-For has an address of a director. With the annotation ${annotation}: ${clientIpMethod} it has the client's.`;
   const keepsClientIps = readAnnotations(gateway).forwarding !== undefined;
   const hasNoHeaders = listener.protocol === 'TLS';
   const { options = [] } = listener.tls ?? {};

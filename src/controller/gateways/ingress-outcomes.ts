@@ -61,7 +61,7 @@ export function predictIngressOutcomes(
   const translated = resources.ingresses.flatMap(
     (resource) => translate(resource, cluster, snatRemedyOf) ?? [],
   );
-  const gateways = [...Map.groupBy(translated, ({ key }) => key)].map(([key, ingresses]) => {
+  const gateways = [...Map.groupBy(translated, ({ gatewayKey }) => gatewayKey)].map(([key, ingresses]) => {
     const gateway = cluster.gateway(key);
     const routes = joinIngresses(
       ingresses.flatMap((ingress) => ingress.routes),
@@ -76,16 +76,16 @@ export function predictIngressOutcomes(
   const routesOverQuota = findRoutesOverQuota(gateways, cluster.quotas);
   return gateways.flatMap((entry) => {
     const reports = reportIngresses(entry.routes, entry.listeners, routesOverQuota.get(entry));
-    return entry.ingresses.map(({ resource, key, routes, problems }): IngressOutcome => {
+    return entry.ingresses.map(({ resource, gatewayKey, routes, problems }): IngressOutcome => {
       const report = reports.get(objectKey(resource.metadata));
       const areRangesBehindSnat =
-        snatRemedyOf(key) !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
+        snatRemedyOf(gatewayKey) !== undefined && routes.some(({ sourceRanges }) => sourceRanges);
       const events = [
         ...problems,
         ...(report?.problems ?? []),
         ...(areRangesBehindSnat ? [noClientAddresses(advisedMethod)] : []),
       ];
-      const all = [
+      const allFindings = [
         ...events.map((problem) =>
           // Only a canary Ingress has `canaries`: its routes, with the backends that depend on its main Ingress.
           classifyProblem(problem, report?.canaries && !report.isServed ? [] : routes),
@@ -94,37 +94,38 @@ export function predictIngressOutcomes(
         ...checkSecrets(resource, [...(report?.secrets ?? []), ...listPasswordSecrets(routes)], values),
       ];
       const worst = (['Unprotected', 'Closed', 'Differs'] as const).find((candidate) =>
-        all.some(({ outcome }) => outcome === candidate),
+        allFindings.some(({ outcome }) => outcome === candidate),
       );
-      const findings = [...new Map(all.map((finding) => [finding.message, finding])).values()];
+      const findings = [...new Map(allFindings.map((finding) => [finding.message, finding])).values()];
       return { resource, findings, outcome: worst ?? 'Served' };
     });
   });
 }
 
-interface Translated extends ReturnType<typeof translateIngress> {
+interface TranslatedIngress extends ReturnType<typeof translateIngress> {
   readonly resource: IngressResource;
   /** `namespace/name` of its Gateway. */
-  readonly key: string;
+  readonly gatewayKey: string;
 }
 
 function translate(
   resource: IngressResource,
   cluster: AssumedCluster,
   snatRemedyOf: (gateway: string) => string | undefined,
-): Translated | undefined {
+): TranslatedIngress | undefined {
   const { uid, creationTimestamp = 'never' } = resource.metadata;
   // An object with a uid was exported from a cluster, whose API server has validated it already.
   const mistakes = uid === undefined ? validateIngress(resource).map(({ message }) => `${message}.`) : [];
   const ingress = { ...parseIngress(asObject(resource)), createdAt: creationTimestamp, mistakes };
   const ingressClass = cluster.classOf(ingress);
   if (ingressClass === undefined) return undefined;
-  const { gateway: key, permissions } = ingressClass;
-  if (key === undefined) return { resource, key: '', routes: [], problems: [noGateway(ingressClass)] };
+  const { gateway: gatewayKey, permissions } = ingressClass;
+  if (gatewayKey === undefined)
+    return { resource, gatewayKey: '', routes: [], problems: [noGateway(ingressClass)] };
   return {
     resource,
-    key,
-    ...translateIngress(ingress, key, { ...permissions, snatRemedy: snatRemedyOf(key) }),
+    gatewayKey,
+    ...translateIngress(ingress, gatewayKey, { ...permissions, snatRemedy: snatRemedyOf(gatewayKey) }),
   };
 }
 

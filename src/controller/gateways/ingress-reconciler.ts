@@ -24,7 +24,7 @@ import {
 } from '#gateway';
 import { apiVersionOf, type EventRecorder, type KubeClient, type WorkResult } from '#kube';
 import { RepeatedWarnings, type Warning } from '../services/repeated-warnings.ts';
-import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolWithoutStatus, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readinessOf } from './backend-readiness.ts';
 import {
   addressOutline,
@@ -36,6 +36,10 @@ import {
 } from './store-lookup.ts';
 
 interface IngressReconcilerOptions {
+  /**
+   * The stores of the watched Kubernetes kinds. Reading an object enqueues the reconcile again when that object
+   * changes.
+   */
   readonly kinds: TrackedKinds;
   readonly client: KubeClient;
   readonly fieldManager: string;
@@ -44,11 +48,8 @@ interface IngressReconcilerOptions {
   readonly enqueue: (key: string) => void;
 }
 
-/**
- * The delay of the warning about missing pods. Pods need a moment to start, and an Ingress is usually created together
- * with them.
- */
-const podsStartMs = 30_000;
+/** Pods need a moment to start, and an Ingress is usually created together with them. */
+const noPodsWarningDelayMs = 30_000;
 
 interface Outcome {
   readonly addresses: readonly string[];
@@ -129,9 +130,12 @@ export class IngressReconciler {
     const gateway = kinds.gateways.isAbsent ? undefined : kinds.gateways.store.part(addressOutline).get(key);
     if (gateway === undefined || !this.#isServedByUs(gateway))
       return { addresses: [], warnings: [noGateway(ingressClass)] };
-    const method = clientPreservingMethod(gateway, kinds.addressPools.store.part(poolOutline).values());
+    const clientIpMethod = clientPreservingMethod(
+      gateway,
+      kinds.addressPools.store.part(poolWithoutStatus).values(),
+    );
     // Defined only if SNAT hides the client addresses from the L7 switches. It is then advice on how to change that.
-    const snatRemedy = findSnatRemedy(gateway, method);
+    const snatRemedy = findSnatRemedy(gateway, clientIpMethod);
     const { routes, problems } = translateIngress(ingress, key, { ...ingressClass.permissions, snatRemedy });
     if (routes.length === 0) return { addresses: [], warnings: problems };
     const report = this.#reports.get(key)?.get(objectKey(ingress));
@@ -150,11 +154,12 @@ export class IngressReconciler {
       warnings: [
         ...problems,
         ...report.problems,
-        // For a canary Ingress, the report has its routes with the backends that depend on its main Ingress.
+        // The backends of a canary Ingress depend on its main Ingress, so its complete routes come from the report
+        // (`canaries`).
         ...this.#checkBackends(report.canaries ?? routes),
         ...certificateWarnings,
         ...passwordWarnings,
-        ...(areRangesBehindSnat ? [noClientAddresses(method)] : []),
+        ...(areRangesBehindSnat ? [noClientAddresses(clientIpMethod)] : []),
       ],
     };
   }
@@ -174,7 +179,10 @@ export class IngressReconciler {
       found.flatMap(({ route, backends }) => readinessOf(route, backends, lookup, () => undefined).unready),
     );
     if (unready.size === 0) return invalid;
-    return [...invalid, { reason: 'NoReadyPods', message: [...unready].join(' '), after: podsStartMs }];
+    return [
+      ...invalid,
+      { reason: 'NoReadyPods', message: [...unready].join(' '), after: noPodsWarningDelayMs },
+    ];
   }
 
   /**
@@ -196,11 +204,11 @@ export class IngressReconciler {
   }
 }
 
-export const noClientAddresses = (method: string): Problem => ({
+export const noClientAddresses = (clientIpMethod: string): Problem => ({
   reason: 'NoClientAddresses',
   message:
     'Its source ranges refuse every client that no trusted proxy reports, because the Gateway sees only directors. ' +
-    `Give the Gateway the annotation ${apiGroup}/forwarding: ${method}.`,
+    `Give the Gateway the annotation ${apiGroup}/forwarding: ${clientIpMethod}.`,
 });
 
 export function noGateway({ name, gateway }: IngressClassRecord): Problem {

@@ -1,6 +1,6 @@
 import { objectKey, type Problem } from '#base';
 import type { GatewayStatus, ListenerSetRecord, ListenerSetStatus } from '#cluster';
-import { isListenerBroken, listenerStatuses, type GatewayStatusInput } from './gateway-status.ts';
+import { isListenerBroken, createListenerStatusOf, type GatewayStatusInput } from './gateway-status.ts';
 import { falseCondition, trueCondition, withConditions } from './own-conditions.ts';
 
 /**
@@ -13,12 +13,12 @@ const author = 'lvs-operator';
  * Returns a function that computes the status of a ListenerSet that names this Gateway.
  * @param gatewayStatus the Gateway's new status
  */
-export function listenerSetStatuses(
+export function createListenerSetStatusOf(
   input: GatewayStatusInput,
   gatewayStatus: GatewayStatus,
 ): (set: ListenerSetRecord) => ListenerSetStatus {
   const { gateway, now } = input;
-  const statusOf = listenerStatuses(input);
+  const statusOf = createListenerStatusOf(input);
   // The `origin` of a listener names the ListenerSet that it comes from.
   const bySet = Map.groupBy(input.listeners, ({ listener: { origin } }) => origin && objectKey(origin.set));
   const isRejected = gatewayStatus.conditions.some(
@@ -29,17 +29,21 @@ export function listenerSetStatuses(
     const setListeners = bySet.get(objectKey(set));
     if (setListeners === undefined) {
       const message = `the allowedListeners of ${parent} do not admit namespace ${set.namespace}.`;
-      return rejected(set, { reason: 'NotAllowed', message }, now);
+      return rejectedSetStatus(set, { reason: 'NotAllowed', message }, now);
     }
     if (isRejected)
-      return rejected(set, { reason: 'ParentNotAccepted', message: `${parent} is not accepted.` }, now);
+      return rejectedSetStatus(
+        set,
+        { reason: 'ParentNotAccepted', message: `${parent} is not accepted.` },
+        now,
+      );
     const listeners = setListeners.map((attached) => statusOf(attached, set));
     const isBrokenByIndex = setListeners.map((attached) => isListenerBroken(attached, input));
     const validConditions = listeners
       .filter((_, index) => isBrokenByIndex[index] === false)
       .flatMap(({ conditions }) => conditions.filter(({ type }) => type === 'Programmed'));
-    // As in a Gateway, a new listener keeps `Programmed` false until it accepts connections. A listener that a user
-    // must repair does not.
+    // As in a Gateway, the condition `Programmed` stays false while a new listener does not accept connections yet. A
+    // broken listener, which a user must repair, is ignored for that condition.
     const programmed =
       validConditions.find(({ reason }) => reason === 'Pending') ??
       validConditions.find(({ status }) => status === 'True') ??
@@ -49,7 +53,7 @@ export function listenerSetStatuses(
         reason: 'ListenersNotValid',
         message: 'no listener is valid; see their conditions.',
       };
-      return { ...rejected(set, problem, now), listeners };
+      return { ...rejectedSetStatus(set, problem, now), listeners };
     }
     const { type, status, reason, message } = programmed;
     const accepted = isBrokenByIndex.includes(true)
@@ -70,7 +74,7 @@ export function orphanedSetStatus(set: ListenerSetRecord, now: string): Listener
     reason: 'ParentNotAccepted',
     message: 'its parentRef names no Gateway that exists.',
   };
-  return isOurListenerSet(set) ? rejected(set, problem, now) : undefined;
+  return isOurListenerSet(set) ? rejectedSetStatus(set, problem, now) : undefined;
 }
 
 /** Whether we have written its status. */
@@ -78,7 +82,7 @@ export function isOurListenerSet({ status }: ListenerSetRecord): boolean {
   return status.conditions.some(({ type, message }) => type === 'Accepted' && message.startsWith(author));
 }
 
-function rejected(
+function rejectedSetStatus(
   { status, generation }: ListenerSetRecord,
   problem: Problem,
   now: string,

@@ -22,7 +22,7 @@ export function virtualServiceNameOf({ name }: Pick<GatewayRecord, 'name'>): str
 }
 
 /** Returns `namespace/name` of a Gateway's VirtualService. */
-export function gatewayServiceKeyOf(gateway: ObjectName): ObjectKey {
+export function gatewayVirtualServiceKey(gateway: ObjectName): ObjectKey {
   return objectKey({ namespace: gateway.namespace, name: virtualServiceNameOf(gateway) });
 }
 

@@ -26,8 +26,8 @@ function isPolicy({ group, kind }: ParametersRef): boolean {
 }
 
 /** What is wrong with the parameters of a Gateway or of its class. */
-export function problemOfParameters(referring: PolicyReferrer, policies: Policies): Problem | undefined {
-  const { parametersRef, namespace } = referring;
+export function problemOfParameters(referrer: PolicyReferrer, policies: Policies): Problem | undefined {
+  const { parametersRef, namespace } = referrer;
   if (parametersRef === undefined) return undefined;
   const { group, kind, name } = parametersRef;
   const reject = (message: string): Problem => ({ reason: 'InvalidParameters', message });
@@ -35,7 +35,7 @@ export function problemOfParameters(referring: PolicyReferrer, policies: Policie
     return reject(`parametersRef names ${kind}.${group} ${name}; only a BalancingPolicy can be there.`);
   if (namespace === '' && parametersRef.namespace === undefined)
     return reject(`parametersRef names BalancingPolicy ${name} without its namespace.`);
-  const key = policyKeyOf(referring);
+  const key = policyKeyOf(referrer);
   return key !== undefined && policies.get(key) !== undefined
     ? undefined
     : reject(`parametersRef names BalancingPolicy ${key}, which does not exist.`);
@@ -71,8 +71,8 @@ export function policyOf(
   gatewayClass: GatewayClassRecord | undefined,
   policies: Policies,
 ): AppliedPolicy {
-  const found = [gateway, gatewayClass].flatMap((referring) => {
-    const key = referring && policyKeyOf(referring);
+  const found = [gateway, gatewayClass].flatMap((referrer) => {
+    const key = referrer && policyKeyOf(referrer);
     return (key !== undefined && policies.get(key)) || [];
   });
   return found.length === 0 ? noPolicy : joinPolicies(found);

@@ -35,7 +35,7 @@ interface CountedGateway extends GatewayRoutes {
   /** The objects that it was made from, to detect a change. */
   readonly inputs: readonly unknown[];
   /** Its routes, as `versionOf` writes them. */
-  readonly versions: ReadonlySet<string>;
+  readonly routeVersions: ReadonlySet<string>;
 }
 
 /** Why each route is over a quota, by the key of the route. */
@@ -77,13 +77,13 @@ export class RouteQuotas {
    */
   applyTo(attachment: Attachment, route: ServedRoute, gateway: ObjectKey): Attachment {
     if (attachment.kind === 'refused' || !('hostnames' in route)) return attachment;
-    if (this.#gateways.get(gateway)?.versions.has(versionOf(route)) !== true) this.refresh();
+    if (this.#gateways.get(gateway)?.routeVersions.has(versionOf(route)) !== true) this.refresh();
     const rejection = this.#rejections.get(gateway)?.get(routeKey(route));
     return rejection === undefined ? attachment : { kind: 'refused', ...rejection };
   }
 
   #compute(): void {
-    const gateways = listCounted(this.#options.kinds);
+    const gateways = listQuotaGateways(this.#options.kinds);
     this.#gateways = new Map(gateways.map((gateway) => [objectKey(gateway), this.#count(gateway)]));
     this.#overQuotaRoutes = findRoutesOverQuota([...this.#gateways.values()], this.#options.quotas);
     this.#warnOfNamespacesOverQuota();
@@ -125,8 +125,8 @@ export class RouteQuotas {
     const last = this.#gateways.get(objectKey(gateway));
     if (last !== undefined && isSameList(last.inputs, inputs)) return last;
     const listeners = attachedListeners(gateway, kinds);
-    const versions = new Set(listeners.flatMap((listener) => listener.routes.map(versionOf)));
-    return { gateway: withSetListeners, listeners, inputs, versions };
+    const routeVersions = new Set(listeners.flatMap((listener) => listener.routes.map(versionOf)));
+    return { gateway: withSetListeners, listeners, inputs, routeVersions };
   }
 }
 
@@ -134,10 +134,14 @@ export class RouteQuotas {
  * Lists the Gateways whose routes count against the quotas, as they do in the L7 switches: ours, and those that are
  * still served while their class is missing.
  */
-function listCounted({ gateways, gatewayClasses, switchServices }: TrackedKinds): readonly GatewayRecord[] {
+function listQuotaGateways({
+  gateways,
+  gatewayClasses,
+  switchServices,
+}: TrackedKinds): readonly GatewayRecord[] {
   if (switchServices === undefined) return [];
   let served: ReadonlySet<string> | undefined;
-  return [...gateways.store.part(quotaOutline).values()].filter((gateway) => {
+  return [...gateways.store.part(trimStatusForQuotas).values()].filter((gateway) => {
     if (!gateway.listeners.some(needsSwitch) && gateway.allowedListeners.from === 'None') return false;
     const found = gatewayClasses.store.get(gateway.className);
     if (found !== undefined) return found.controllerName === gatewayControllerName;
@@ -150,7 +154,7 @@ function listCounted({ gateways, gatewayClasses, switchServices }: TrackedKinds)
  * Returns a Gateway without the parts of its status that the quotas ignore. They read only which generation the status
  * describes.
  */
-function quotaOutline(gateway: GatewayRecord): GatewayRecord {
+function trimStatusForQuotas(gateway: GatewayRecord): GatewayRecord {
   const conditions = gateway.status.conditions.filter(({ type }) => type === 'Accepted');
   return { ...gateway, status: { conditions, addresses: [], listeners: [] } };
 }

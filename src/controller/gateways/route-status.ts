@@ -23,14 +23,14 @@ export interface EvaluatedParent {
   /** The forwarding method that would keep client addresses, for advice in messages. @default DR */
   readonly method?: string;
   /** By listener name, the older route that takes all clients that this route would get. */
-  readonly winners: ReadonlyMap<string, string>;
+  readonly olderRouteByListener: ReadonlyMap<string, string>;
   readonly backends: readonly Backend[];
   readonly readiness: BackendReadiness;
   /**
    * What happens to the connections of an invalid backend, as a sentence for the status. It is set only if they go to
    * the other backends instead of being refused.
    */
-  readonly shareNote: string | undefined;
+  readonly redistributionNote: string | undefined;
 }
 
 /**
@@ -42,21 +42,21 @@ export function isGatewayRejected({ status }: GatewayRecord): boolean {
 
 /**
  * Returns `status.parents` of a route: our entries, and those of other controllers unchanged.
- * @param undecided parents with a missing GatewayClass. Their entries stay, because they are served as before.
+ * @param parentsWithoutClass parents with a missing GatewayClass. Their entries stay, because they are served as before.
  */
 export function routeParents(
   route: ServedRoute,
   evaluated: readonly EvaluatedParent[],
-  { undecided, now }: { readonly undecided: readonly ParentRef[]; readonly now: string },
+  { parentsWithoutClass, now }: { readonly parentsWithoutClass: readonly ParentRef[]; readonly now: string },
 ): readonly RouteParent[] {
   const { generation, parents } = route;
   const others = parents.filter(
     ({ controllerName, parentRef }) =>
       controllerName !== gatewayControllerName ||
-      undecided.some(({ asWritten: rawParentRef }) => isEqualJson(rawParentRef, parentRef)),
+      parentsWithoutClass.some(({ asWritten: rawParentRef }) => isEqualJson(rawParentRef, parentRef)),
   );
   const ourEntries = evaluated.map((parent): RouteParent => {
-    const { parentRef, backends, readiness, shareNote } = parent;
+    const { parentRef, backends, readiness, redistributionNote } = parent;
     const { asWritten: rawParentRef } = parentRef;
     const stored = parents.find(
       ({ controllerName, parentRef: storedRef }) =>
@@ -65,18 +65,18 @@ export function routeParents(
     const rejectedRules = findRejectedRules(route);
     const desired = [
       withSourceRangeNotes(acceptedCondition(parent, rejectedRules), route, parent),
-      resolvedRefsCondition(backends, shareNote ?? invalidBackendEffects[route.kind], [
+      resolvedRefsCondition(backends, redistributionNote ?? invalidBackendEffects[route.kind], [
         ...readiness.unready,
         ...listAppProtocolWarnings(route.kind, backends),
       ]),
       ...partiallyInvalidConditions(rejectedRules),
-      ...(isShadowed(parent) && !rejectedRules.isAll
+      ...(isShadowed(parent) && !rejectedRules.areAllRejected
         ? [trueCondition(shadowedConditionType, shadowedConditionType, 'Older routes have all its clients.')]
         : []),
       ...(hasClients(parent)
         ? backendsReadyConditions(
             readiness,
-            (readiness.hasDeadRule ? undefined : shareNote) ??
+            (readiness.hasUnservedRule ? undefined : redistributionNote) ??
               (route.kind === 'HTTPRoute'
                 ? 'Its requests get status 503.'
                 : invalidBackendEffects[route.kind]),
@@ -97,13 +97,15 @@ export function routeParents(
 
 /** Whether older routes take all clients that this route would get. */
 function isShadowed(parent: EvaluatedParent): boolean {
-  return !hasClients(parent) && hasClients({ ...parent, winners: new Map() });
+  return !hasClients(parent) && hasClients({ ...parent, olderRouteByListener: new Map() });
 }
 
-function hasClients({ attachment, winners }: EvaluatedParent): boolean {
+function hasClients({ attachment, olderRouteByListener }: EvaluatedParent): boolean {
   return (
     attachment.kind === 'attached' &&
-    attachment.listeners.some(({ listener, problem }) => problem === undefined && !winners.has(listener.name))
+    attachment.listeners.some(
+      ({ listener, problem }) => problem === undefined && !olderRouteByListener.has(listener.name),
+    )
   );
 }
 
@@ -120,7 +122,7 @@ interface RejectedRules {
   /** Why rules are left out, one text for each. */
   readonly messages: readonly string[];
   /** Whether every rule is left out. */
-  readonly isAll: boolean;
+  readonly areAllRejected: boolean;
 }
 
 function findRejectedRules(route: ServedRoute): RejectedRules {
@@ -129,17 +131,23 @@ function findRejectedRules(route: ServedRoute): RejectedRules {
     // A `failingRule` rule still matches its requests, and fails them.
     rule.kind === 'unsupported' ? [`${rule.message}${rule.failingRule ? '. Its requests fail' : ''}.`] : [],
   );
-  return { messages, isAll: messages.length > 0 && messages.length === rules.length };
+  return { messages, areAllRejected: messages.length > 0 && messages.length === rules.length };
 }
 
 /** The Gateway API requires that this condition exists only while true, and that its message starts "Dropped Rule". */
-function partiallyInvalidConditions({ messages, isAll }: RejectedRules): readonly DesiredCondition[] {
-  if (messages.length === 0 || isAll) return [];
+function partiallyInvalidConditions({
+  messages,
+  areAllRejected,
+}: RejectedRules): readonly DesiredCondition[] {
+  if (messages.length === 0 || areAllRejected) return [];
   return [trueCondition('PartiallyInvalid', 'UnsupportedValue', `Dropped Rule: ${messages.join(' ')}`)];
 }
 
-function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: RejectedRules): DesiredCondition {
-  const { parentRef, attachment, winners, isGatewayRejected } = parent;
+function acceptedCondition(
+  parent: EvaluatedParent,
+  { messages, areAllRejected }: RejectedRules,
+): DesiredCondition {
+  const { parentRef, attachment, olderRouteByListener, isGatewayRejected } = parent;
   const type = 'Accepted';
   if (attachment.kind === 'refused') return falseCondition(type, attachment.reason, attachment.message);
   const { listeners } = attachment;
@@ -151,11 +159,11 @@ function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: Rejecte
       'Accepted',
       `It is attached to listener ${names}, which accepts no clients; see the Gateway's status.`,
     );
-  if (isAll) return falseCondition(type, 'UnsupportedValue', messages.join(' '));
+  if (areAllRejected) return falseCondition(type, 'UnsupportedValue', messages.join(' '));
   // The Gateway API counts a route as accepted even if an older one takes precedence.
-  const lost = listeners.flatMap(({ listener: { name } }) =>
-    winners.has(name)
-      ? [` It gets no clients of listener ${name}: the older ${winners.get(name)} has them.`]
+  const shadowingNotes = listeners.flatMap(({ listener: { name } }) =>
+    olderRouteByListener.has(name)
+      ? [` It gets no clients of listener ${name}: the older ${olderRouteByListener.get(name)} has them.`]
       : [],
   );
   const advice = hasClients(parent) ? '' : ` ${shadowedRouteMessageEnd}`;
@@ -165,7 +173,7 @@ function acceptedCondition(parent: EvaluatedParent, { messages, isAll }: Rejecte
   return trueCondition(
     type,
     'Accepted',
-    `It is attached to listener ${names}.${lost.join('')}${advice}${note}`,
+    `It is attached to listener ${names}.${shadowingNotes.join('')}${advice}${note}`,
   );
 }
 

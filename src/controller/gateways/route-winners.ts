@@ -2,19 +2,22 @@ import { isEqualJson, objectKey } from '#base';
 import { findShadowedRoutes, writtenKindOf, type AttachedListener, type ServedRoute } from '#gateway';
 
 /** By listener name and then by the key of a shadowed route: the route that takes all its clients. */
-type Winners = ReadonlyMap<string, ReadonlyMap<string, string>>;
+type WinnersByListener = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
 /**
- * Caches the routes that get no clients of a listener because of other routes. Finding them takes all routes of a
- * Gateway, so each reconcile of the Gateway stores them here, and each route's reconcile reads them for its status.
+ * A route is shadowed at a listener if another route, the winner, takes all its clients. Finding the winners needs all
+ * routes of a Gateway. So each reconcile of the Gateway stores them here, and each route's reconcile reads them for its
+ * status.
  */
 export class RouteWinners {
-  readonly #winnersByGateway = new Map<string, Winners>();
+  readonly #winnersByGateway = new Map<string, WinnersByListener>();
 
   /** @returns the routes that need another status */
   update(gateway: string, listeners: readonly AttachedListener[]): readonly string[] {
     const before = this.#winnersByGateway.get(gateway);
-    const now: Winners = new Map(listeners.map((attached) => [attached.listener.name, winnersAt(attached)]));
+    const now: WinnersByListener = new Map(
+      listeners.map((attached) => [attached.listener.name, winnersAt(attached)]),
+    );
     this.#winnersByGateway.set(gateway, now);
     const routes = new Set(
       [...(before?.values() ?? []), ...now.values()].flatMap((byRoute) => [...byRoute.keys()]),
@@ -47,7 +50,10 @@ function winnersAt(attached: AttachedListener): ReadonlyMap<string, string> {
   );
 }
 
-function listWinners(winners: Winners | undefined, route: string): readonly (readonly [string, string])[] {
+function listWinners(
+  winners: WinnersByListener | undefined,
+  route: string,
+): readonly (readonly [string, string])[] {
   return [...(winners ?? [])].flatMap(([listener, byRoute]) => {
     const winner = byRoute.get(route);
     return winner === undefined ? [] : [[listener, winner] as const];

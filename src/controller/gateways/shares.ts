@@ -22,7 +22,7 @@ const maxWeight = 1000;
  * The connections of a backend that does not exist, or has no usable server, are refused instead of redistributed. If
  * there is no other backend, IPVS itself refuses all clients.
  */
-export function sharesOf(
+export function divideAmongBackends(
   backends: readonly Backend[],
   takesClients: (backend: Extract<Backend, { kind: 'found' }>) => boolean,
 ): readonly Share[] {

@@ -6,10 +6,10 @@ interface SnatEndInput {
   /** Whether the Gateway asks to keep client addresses. */
   readonly wantsClientIps: boolean;
   /** Whether the Service in front of the Gateway's L7 switches already tells them that client addresses are kept. */
-  readonly isPublished: boolean;
+  readonly areSwitchesInformed: boolean;
   readonly virtualService: VirtualServiceResource | undefined;
   /** The spec that this VirtualService should have. */
-  readonly wanted: unknown;
+  readonly desiredSpec: unknown;
 }
 
 /**
@@ -26,19 +26,19 @@ export class SnatEndTracker {
   }
 
   /**
-   * @returns whether the L7 switches see client addresses, and the delay until the next evaluation if only time is
-   * missing
+   * @returns `keepsClients`, whether the L7 switches see the addresses of clients. If the change is programmed but its
+   * delay has not passed yet, `waitMs` is the time that remains.
    */
   evaluate(
     gateway: ObjectKey,
-    { wantsClientIps, isPublished, virtualService, wanted }: SnatEndInput,
+    { wantsClientIps, areSwitchesInformed, virtualService, desiredSpec }: SnatEndInput,
   ): { readonly keepsClients: boolean; readonly waitMs?: number } {
     if (!wantsClientIps) this.forget(gateway);
-    if (!wantsClientIps || isPublished || virtualService === undefined)
+    if (!wantsClientIps || areSwitchesInformed || virtualService === undefined)
       return { keepsClients: wantsClientIps };
     const nowMs = this.#clock.monotonicMs();
     const sinceMs =
-      this.#programmedAtMs.get(gateway) ?? (isProgrammed(virtualService, wanted) ? nowMs : undefined);
+      this.#programmedAtMs.get(gateway) ?? (isProgrammed(virtualService, desiredSpec) ? nowMs : undefined);
     if (sinceMs === undefined) return { keepsClients: false };
     this.#programmedAtMs.set(gateway, sinceMs);
     const waitMs = sinceMs + maxEditMs - nowMs;
@@ -50,10 +50,10 @@ export class SnatEndTracker {
   }
 }
 
-function isProgrammed(virtualService: VirtualServiceResource, wanted: unknown): boolean {
+function isProgrammed(virtualService: VirtualServiceResource, desiredSpec: unknown): boolean {
   const { observedGeneration, counts, conditions } = readVirtualServiceStatus(virtualService);
   return (
-    isEqualJson(virtualService.spec, wanted) &&
+    isEqualJson(virtualService.spec, desiredSpec) &&
     observedGeneration === virtualService.metadata.generation &&
     (counts?.programmed ?? 0) > 0 &&
     !conditions.some(({ type, reason }) => type === 'Programmed' && reason === 'DirectorsPending')

@@ -11,7 +11,7 @@ import {
 import { findTargetPort } from '../endpoints/join-slice-ports.ts';
 import { neededFamilies } from '../endpoints/virtual-service-needs.ts';
 import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
-import { poolOutline, sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolWithoutStatus, endpointSliceSummary, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import {
   attachRoutes,
   findIngressClass,
@@ -38,8 +38,8 @@ import { availableFamilies } from './gateway-addresses.ts';
 export { ingressIndexes } from '#gateway';
 
 /**
- * Returns the view of the stores that the translation of a Gateway reads. `store.part(f)` reads only what `f` selects
- * of each object (its outline), so that changes of the rest do not wake the reconcile.
+ * Returns the functions by which the translation of a Gateway reads the stores. `store.part(f)` reads only what `f`
+ * selects of each object, which is called an outline. Changes to the rest of the object then do not wake the reconcile.
  */
 export function createGatewayLookup(kinds: TrackedKinds): GatewayLookup {
   const { servicePorts, referenceGrants, endpointSlices, realServers, virtualServices } = kinds;
@@ -50,18 +50,18 @@ export function createGatewayLookup(kinds: TrackedKinds): GatewayLookup {
     tlsPoliciesOf: (service) =>
       kinds.backendTlsPolicies?.store.byIndex('namespace', parseObjectKey(service).namespace ?? '') ?? [],
     // Terminating pods count as ready, because they serve until they are gone. Their connections must not be refused.
-    readyFamilies: (namespace, name, port) => {
+    readyEndpointFamilies: (namespace, name, port) => {
       const key = objectKey({ namespace, name });
       const portsOfService = servicePorts.store.get(key)?.ports ?? [];
-      const slices = endpointSlices.store.part(sliceOutline).byIndex('service', key);
+      const slices = endpointSlices.store.part(endpointSliceSummary).byIndex('service', key);
       const ready = slices.filter(
         (slice) => slice.isServing && findTargetPort(slice, port, portsOfService) !== undefined,
       );
       return new Set(ready.map(({ addressType }) => addressType).filter((type) => type !== 'FQDN'));
     },
     addressFamilies: (gateway) => availableFamilies(gateway, kinds),
-    rejectionOfAll: (key) => realServers.store.part(whyAllEndpointsRejected).get(key),
-    neededFamilies: (key) => virtualServices.store.part(neededFamilies).get(key),
+    whyAllEndpointsRejected: (key) => realServers.store.part(whyAllEndpointsRejected).get(key),
+    virtualServiceFamilies: (key) => virtualServices.store.part(neededFamilies).get(key),
   };
 }
 
@@ -112,14 +112,14 @@ export function snatRemedyOf({ gateways, addressPools }: TrackedKinds, key: Obje
   const gateway = gateways.store.part(addressOutline).get(key);
   return (
     gateway &&
-    findSnatRemedy(gateway, clientPreservingMethod(gateway, addressPools.store.part(poolOutline).values()))
+    findSnatRemedy(
+      gateway,
+      clientPreservingMethod(gateway, addressPools.store.part(poolWithoutStatus).values()),
+    )
   );
 }
 
-/**
- * The part of a Gateway that Ingresses depend on. An outline is a part of an object; a reconcile that reads only the
- * outline is not woken when the rest changes.
- */
+/** Returns the outline of a Gateway that Ingresses depend on. */
 export function addressOutline({ className, isDeleting, annotations, status }: GatewayRecord) {
   const addresses = status.addresses.map(({ value }) => value);
   return { className, isDeleting, annotations, addresses, status: { addresses: status.addresses } };
@@ -241,7 +241,7 @@ export function missingKinds(kinds: TrackedKinds): readonly string[] {
 
 /** Whether the EndpointSlices of a Service list no pod that serves. A new Service has no slices yet. */
 export function hasNoReadyPod({ endpointSlices }: TrackedKinds, service: ObjectKey): boolean {
-  const slices = endpointSlices.store.part(sliceOutline).byIndex('service', service);
+  const slices = endpointSlices.store.part(endpointSliceSummary).byIndex('service', service);
   return slices.length > 0 && !slices.some(({ isServing }) => isServing);
 }
 

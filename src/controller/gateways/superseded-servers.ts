@@ -2,16 +2,16 @@ import type { RealServerResource, RealServerSpec } from '#api';
 import { objectKey, type Clock, type ObjectKey } from '#base';
 import { realServerType, type GatewayRecord } from '#cluster';
 import type { DesiredObject } from '../services/owned-objects.ts';
-import { takesClients } from './backend-servers.ts';
+import { hasUsableServer } from './backend-servers.ts';
 import { portNameOf } from '#gateway';
-import { gatewayServiceKeyOf } from './object-names.ts';
+import { gatewayVirtualServiceKey } from './object-names.ts';
 import { createGatewayLookup } from './store-lookup.ts';
 import type { TrackedKinds } from '../stores/tracked-kinds.ts';
 
 /** The time that directors are given to read the endpoints of the new real servers. */
 const handOverMs = 2000;
 
-interface OldServers {
+interface RemovalPlan {
   readonly removable: readonly ObjectKey[];
   readonly kept: readonly RealServerResource[];
   /** The delay until the next evaluation, or undefined if no RealServer is kept. */
@@ -21,7 +21,9 @@ interface OldServers {
 /**
  * Finds the RealServers that a Gateway no longer needs. One that served clients is removed only after its successors on
  * the port have endpoints and directors have had time to read them, so a route can change backends without rejecting a
- * client. One that lost its permission, its port, its share or its endpoints is removed at once.
+ * client.
+ * A RealServer is removed at once if it may no longer use its Service in another namespace, or has no serving endpoint.
+ * It is also removed at once if no successor takes clients, because the port is gone or the weights are 0.
  */
 export class SupersededServers {
   readonly #kinds: TrackedKinds;
@@ -39,23 +41,23 @@ export class SupersededServers {
     gateway: GatewayRecord,
     desired: readonly DesiredObject[],
     mayKeepService: (realServer: RealServerResource) => boolean,
-  ): OldServers {
+  ): RemovalPlan {
     const names = new Set(desired.map(({ name }) => name));
-    const virtualService = gatewayServiceKeyOf(gateway);
+    const virtualService = gatewayVirtualServiceKey(gateway);
     const old = this.#kinds.realServers.store
       .byIndex('virtualService', virtualService)
       .filter(({ metadata }) => metadata.controller?.uid === gateway.uid && !names.has(metadata.name));
     const removable: ObjectKey[] = [];
     const kept: RealServerResource[] = [];
     const nowMs = this.#clock.monotonicMs();
-    const before = this.#readySinceMs.get(objectKey(gateway));
+    const lastReadySinceMs = this.#readySinceMs.get(objectKey(gateway));
     const readySinceMs = new Map<string, number>();
     let waitMs: number | undefined;
     for (const realServer of old) {
       const { name } = realServer.metadata;
       const successors = mayKeepService(realServer) ? this.#successorsOf(gateway, realServer, desired) : [];
       if (successors.every((successor) => this.#hasServingEndpoints(successor)))
-        readySinceMs.set(name, before?.get(name) ?? nowMs);
+        readySinceMs.set(name, lastReadySinceMs?.get(name) ?? nowMs);
       const leftMs = (readySinceMs.get(name) ?? nowMs) + handOverMs - nowMs;
       if (successors.length === 0 || leftMs <= 0) {
         removable.push(objectKey(realServer.metadata));
@@ -97,7 +99,7 @@ export class SupersededServers {
     return (
       listener !== undefined &&
       ports.some((servicePort) =>
-        takesClients({ namespace, service, port: servicePort }, { gateway, listener }, lookup),
+        hasUsableServer({ namespace, service, port: servicePort }, { gateway, listener }, lookup),
       )
     );
   }

@@ -17,8 +17,8 @@ import {
   type LiveDirector,
 } from '../directors/live-directors.ts';
 import { deliversToNodes } from './gateway-objects.ts';
-import { gatewayServiceKeyOf, switchServerNameOf } from './object-names.ts';
-import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { gatewayVirtualServiceKey, switchServerNameOf } from './object-names.ts';
+import { poolWithoutStatus, type TrackedKinds } from '../stores/tracked-kinds.ts';
 
 /** How long directors that lag or cannot reach the L7 switches may delay a listener that another director serves. */
 const slowDirectorWaitMs = 15_000;
@@ -35,8 +35,8 @@ interface PortChecks {
   /** Directors on which none passes for any VIP. */
   readonly failing: readonly string[];
   /** Whether an L7 switch passes on every director for every VIP. */
-  readonly isEverywhere: boolean;
-  readonly directors: number;
+  readonly passesEverywhere: boolean;
+  readonly directorCount: number;
 }
 
 export interface ClosedPorts {
@@ -81,7 +81,7 @@ export class SwitchPorts {
     const ports = new Map<number, number>();
     const closed = new Map<number, Problem>();
     const waits: number[] = [];
-    const object = `VirtualService ${gatewayServiceKeyOf(gateway)}`;
+    const object = `VirtualService ${gatewayVirtualServiceKey(gateway)}`;
     for (const { listener, problem } of listeners) {
       if (problem !== undefined || !needsSwitch(listener)) continue;
       const { port } = listener;
@@ -94,12 +94,19 @@ export class SwitchPorts {
         ports.set(port, -Infinity);
         continue;
       }
-      const server = objectKey({ namespace: gateway.namespace, name: switchServerNameOf(gateway, listener) });
-      const checks = readChecks(this.#kinds, { virtualService, server, port });
+      const realServerKey = objectKey({
+        namespace: gateway.namespace,
+        name: switchServerNameOf(gateway, listener),
+      });
+      const checks = readChecks(this.#kinds, { virtualService, realServerKey, port });
       const sinceMs = firstPassMsByPort.get(port) ?? (checks.passing.length > 0 ? nowMs : undefined);
-      const delayMs = checks.isEverywhere ? (deliversToNodes(gateway) ? reloadMs : 0) : slowDirectorWaitMs;
+      const delayMs = checks.passesEverywhere
+        ? deliversToNodes(gateway)
+          ? reloadMs
+          : 0
+        : slowDirectorWaitMs;
       const leftMs = checks.passing.length > 0 ? (sinceMs ?? nowMs) + delayMs - nowMs : Infinity;
-      const isDown = checks.directors > 0 && checks.failing.length === checks.directors;
+      const isDown = checks.directorCount > 0 && checks.failing.length === checks.directorCount;
       if (sinceMs === -Infinity || leftMs <= 0 || (isDown && wereClosed.includes(port))) {
         ports.set(port, -Infinity);
         if (isDown) closed.set(port, { reason: 'NoResources', message: describeFailing(port, checks) });
@@ -147,7 +154,7 @@ function describeFailing(port: number, { failing }: PortChecks): string {
 interface PortQuery {
   readonly virtualService: VirtualServiceResource | undefined;
   /** The RealServer of the L7 switches. */
-  readonly server: ObjectKey;
+  readonly realServerKey: ObjectKey;
   readonly port: number;
 }
 
@@ -155,10 +162,10 @@ interface PortQuery {
  * Directors report only the checks that fail, and a new server fails until its first probe. So a server passes on a
  * director that has programmed it and reports no failure.
  */
-function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQuery): PortChecks {
+function readChecks(kinds: TrackedKinds, { virtualService, realServerKey, port }: PortQuery): PortChecks {
   const { realServerSlices, directors, nodes, addressPools } = kinds;
   const { addresses, ports, counts, observedGeneration } = readVirtualServiceStatus(virtualService ?? {});
-  const nodeAddresses = listNodePoolAddresses(addressPools.store.part(poolOutline).values());
+  const nodeAddresses = listNodePoolAddresses(addressPools.store.part(poolWithoutStatus).values());
   // Only its own director serves the address of a node, and it does so during maintenance too.
   const serves = ({ name, isInMaintenance }: LiveDirector, ip: IpAddress): boolean =>
     nodeAddresses.includes(ip) ? nodes.store.get(name)?.addresses.includes(ip) === true : !isInMaintenance;
@@ -169,14 +176,19 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
       director.programmedThrough !== undefined &&
       addresses.some(({ ip }) => serves(director, ip)),
   );
-  const unknown = { passing: [], failing: [], isEverywhere: false, directors: live.length };
-  if (virtualService === undefined) return unknown;
-  const slices = realServerSlices.store.byIndex('realServer', server);
+  const inconclusiveChecks = {
+    passing: [],
+    failing: [],
+    passesEverywhere: false,
+    directorCount: live.length,
+  };
+  if (virtualService === undefined) return inconclusiveChecks;
+  const slices = realServerSlices.store.byIndex('realServer', realServerKey);
   const serving = slices.flatMap(({ spec }) => spec.endpoints).filter(({ phase }) => phase === 'Serving');
   const vips = addresses.filter(({ ip }) =>
     serving.some(({ address }) => address.includes(':') === ip.includes(':')),
   );
-  if (vips.length === 0) return unknown;
+  if (vips.length === 0) return inconclusiveChecks;
   const versions = slices.flatMap(
     ({ metadata }) => realServerSlices.store.entry(objectKey(metadata))?.resourceVersion ?? [],
   );
@@ -204,8 +216,8 @@ function readChecks(kinds: TrackedKinds, { virtualService, server, port }: PortQ
   return {
     passing: reports.filter(({ isCurrent, down }) => isCurrent && down < vips.length).map(({ name }) => name),
     failing: reports.filter(({ down }) => down >= vips.length).map(({ name }) => name),
-    isEverywhere:
+    passesEverywhere:
       programmed >= live.length && reports.every(({ isCurrent, down }) => isCurrent && down === 0),
-    directors: live.length,
+    directorCount: live.length,
   };
 }

@@ -119,29 +119,29 @@ export class SwitchServices {
     if (ports.length === 0) return this.remove(gateway);
     const { services, client, fieldManager } = this.#options;
     const { namespace, name } = this.refOf(gateway);
-    const found = services.store.get(objectKey({ namespace, name }));
-    const justTaken = new Set(
+    const storedService = services.store.get(objectKey({ namespace, name }));
+    const recentlyAssignedPorts = new Set(
       [...this.#written].flatMap(([key, written]) =>
         key === gateway ? [] : written.ports.map(({ targetPort }) => targetPort),
       ),
     );
     const isTaken = (port: number): boolean => {
       const owner = mapSwitchPorts(services.store.byIndex('targetPort', `${port}`)).get(port);
-      return justTaken.has(port) || (owner !== undefined && owner.gateway !== gateway);
+      return recentlyAssignedPorts.has(port) || (owner !== undefined && owner.gateway !== gateway);
     };
-    const chosen = choosePorts(gateway, ports, {
-      known: this.#written.get(gateway)?.ports ?? found?.ports ?? [],
+    const chosenPorts = choosePorts(gateway, ports, {
+      known: this.#written.get(gateway)?.ports ?? storedService?.ports ?? [],
       taken: { has: isTaken },
     });
     if (
-      found?.gateway === gateway &&
-      found.classUid === gatewayClass.uid &&
-      isEqualJson(found.ports, chosen) &&
-      isEqualJson(found.selector, switchPodLabels) &&
-      isToNodes === found.isToNodes &&
-      keepsClients === found.keepsClients
+      storedService?.gateway === gateway &&
+      storedService.classUid === gatewayClass.uid &&
+      isEqualJson(storedService.ports, chosenPorts) &&
+      isEqualJson(storedService.selector, switchPodLabels) &&
+      isToNodes === storedService.isToNodes &&
+      keepsClients === storedService.keepsClients
     )
-      return this.#publishAddresses(found, desired, signal);
+      return this.#publishAddresses(storedService, desired, signal);
     const service = {
       apiVersion: 'v1',
       kind: serviceType.kind,
@@ -168,7 +168,7 @@ export class SwitchServices {
         selector: switchPodLabels,
         // A Gateway may have addresses of both families.
         ipFamilyPolicy: 'PreferDualStack',
-        ports: chosen.map(({ port, targetPort }) => ({
+        ports: chosenPorts.map(({ port, targetPort }) => ({
           name: `http-${port}`,
           protocol: 'TCP',
           port,
@@ -177,7 +177,7 @@ export class SwitchServices {
       },
     };
     const { metadata } = await client.apply(serviceType, service, { fieldManager, isForced: true, signal });
-    this.#written.set(gateway, { ports: chosen, uid: metadata.uid ?? '' });
+    this.#written.set(gateway, { ports: chosenPorts, uid: metadata.uid ?? '' });
     return undefined;
   }
 

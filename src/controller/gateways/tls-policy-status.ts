@@ -16,7 +16,7 @@ export interface TlsPolicyInput {
   /** All policies that may target one of the same Services. */
   readonly policies: readonly BackendTlsPolicyRecord[];
   /** Returns what the L7 switches report about a ConfigMap with CA certificates. */
-  readonly problemOf: FindCaProblem;
+  readonly caProblemOf: FindCaProblem;
   /** Looks up a Service by name in the policy's namespace. */
   readonly service: (name: string) => ServicePortsRecord | undefined;
   /** RFC 3339 */
@@ -29,11 +29,11 @@ const maxAncestors = 16;
 /** `status.ancestors` of a BackendTLSPolicy: an entry for each Gateway of ours, and those of other controllers as they are. */
 export function policyAncestors(
   policy: BackendTlsPolicyRecord,
-  { gateways, policies, problemOf, service, now }: TlsPolicyInput,
+  { gateways, policies, caProblemOf, service, now }: TlsPolicyInput,
 ): readonly PolicyAncestor[] {
   const { generation, ancestors } = policy;
   const others = ancestors.filter(({ controllerName }) => controllerName !== gatewayControllerName);
-  const { accepted, resolved } = validateTlsPolicy(policy, problemOf);
+  const { accepted, resolved } = validateTlsPolicy(policy, caProblemOf);
   const desired = [
     { type: 'Accepted', ...(checkTargets(policy, policies, service) ?? accepted) },
     { type: 'ResolvedRefs', ...resolved },

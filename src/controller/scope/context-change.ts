@@ -1,10 +1,10 @@
 import { maxAddressRoles } from '#api';
 import { isEqualJson, isSameList, type IpAddress } from '#base';
 import { listSelectorAdmissions } from '#plan';
-import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
+import { addAddressConflicts } from '../addresses/addresses-in-use.ts';
 import type { AbsentDirector } from '../directors/absent-directors.ts';
 import { hasProgrammed, type LiveDirector, type ProgrammedKind } from '../directors/live-directors.ts';
-import type { ClusterContext, ClusterPart } from '../stores/cluster-view.ts';
+import type { ClusterContext, ServicesAndAddresses } from '../stores/cluster-view.ts';
 
 /** The input of a decision (a run of `decide`) that concerns all VirtualServices: pools, nodes and directors. */
 export interface DecisionContext extends ClusterContext {
@@ -14,16 +14,19 @@ export interface DecisionContext extends ClusterContext {
 
 /** Whether a change of pools, nodes or other hosts may affect the addresses of any VirtualService. */
 export function affectsAllAddresses(before: DecisionContext, after: DecisionContext): boolean {
-  const specsOf = ({ addressPools }: ClusterContext) => addressPools.map(({ specOnly }) => specOnly);
+  const specsOf = ({ addressPools }: ClusterContext) =>
+    addressPools.map(({ withoutStatus }) => withoutStatus);
   // Of the namespaces' labels, only one thing counts: which namespaces the selectors of the pools admit.
   const admissionsOf = (context: ClusterContext) =>
     listSelectorAdmissions(specsOf(context), context.namespaceLabels);
-  const factsOf = ({ facts, directors }: ClusterContext) => addNetworkFacts(facts, directors);
+  // `facts` is the input of `plan` about the cluster's nodes and networks. Directors add the addresses that other hosts
+  // use.
+  const networkInputOf = ({ facts, directors }: ClusterContext) => addAddressConflicts(facts, directors);
   return !(
     isSameList(specsOf(before), specsOf(after)) &&
     (before.namespaceLabels === after.namespaceLabels ||
       isSameList(admissionsOf(before), admissionsOf(after))) &&
-    isEqualJson(factsOf(before), factsOf(after))
+    isEqualJson(networkInputOf(before), networkInputOf(after))
   );
 }
 
@@ -32,7 +35,7 @@ export function affectsAllStatuses(before: DecisionContext, after: DecisionConte
   return !(
     isEqualJson(before.absent, after.absent) &&
     before.directors.length === after.directors.length &&
-    before.directors.every((director, index) => isContinuedBy(director, after.directors[index]))
+    before.directors.every((director, index) => isSameOrFurther(director, after.directors[index]))
   );
 }
 
@@ -40,7 +43,7 @@ export function affectsAllStatuses(before: DecisionContext, after: DecisionConte
  * Whether it is the same director in the same role, and has lost nothing that it had programmed. `programmedThrough`
  * has, for each kind, the resource version that the director has applied.
  */
-function isContinuedBy(before: LiveDirector, after: LiveDirector | undefined): boolean {
+function isSameOrFurther(before: LiveDirector, after: LiveDirector | undefined): boolean {
   return (
     after !== undefined &&
     isEqualJson(generalPartOf(before), generalPartOf(after)) &&
@@ -64,7 +67,7 @@ function generalPartOf(director: LiveDirector): object {
     addressesInUse: _e,
     ...rest
   } = director;
-  // The maps have their entries by object or address.
+  // A field that is a Map has an entry for each object or address, so it is not general either.
   const isGeneral = ([, value]: readonly [string, unknown]): boolean => !(value instanceof Map);
   return {
     ...Object.fromEntries(Object.entries(rest).filter(isGeneral)),
@@ -73,7 +76,10 @@ function generalPartOf(director: LiveDirector): object {
 }
 
 /** The VirtualServices and addresses about which the same directors report something else than before. */
-export function changedReports(before: readonly LiveDirector[], after: readonly LiveDirector[]): ClusterPart {
+export function changedReports(
+  before: readonly LiveDirector[],
+  after: readonly LiveDirector[],
+): ServicesAndAddresses {
   const prefix = 'VirtualService ';
   const pairs = before.map((director, index) => [director, after[index] ?? director] as const);
   return {

@@ -1,7 +1,12 @@
 import { listNodePoolAddresses } from '#api';
 import { objectKey, type IpAddress, type ObjectKey } from '#base';
 import type { AddressRecords } from '#plan';
-import type { ClusterLookup, ClusterPart, ClusterView, ServiceObjects } from '../stores/cluster-view.ts';
+import type {
+  ClusterLookup,
+  ServicesAndAddresses,
+  ClusterView,
+  ServiceObjects,
+} from '../stores/cluster-view.ts';
 import {
   hasSharingKey,
   namespaceOf,
@@ -32,7 +37,7 @@ interface LastDecisions {
  * adds all services of the namespace.
  */
 export function findScope(
-  parts: readonly ClusterPart[],
+  parts: readonly ServicesAndAddresses[],
   cluster: ClusterLookup,
   { records, footprints }: LastDecisions,
 ): Scope {
@@ -44,15 +49,17 @@ export function findScope(
   const addAddress = (ip: IpAddress): void => {
     if (addresses.has(ip)) return;
     addresses.add(ip);
-    for (const record of [records[ip], cluster.recordOf(ip)])
+    for (const record of [records[ip], cluster.virtualAddressOf(ip)])
       for (const holder of record?.holders ?? []) keys.add(objectKey(holder));
   };
   const hasLimits = cluster.context.addressPools.some(
-    ({ specOnly }) => specOnly.spec.maxAddressesPerNamespace !== undefined,
+    ({ withoutStatus }) => withoutStatus.spec.maxAddressesPerNamespace !== undefined,
   );
   for (const part of parts) for (const ip of part.addresses) addAddress(ip);
   // Any service may ask for the address of a node without naming it.
-  for (const ip of listNodePoolAddresses(cluster.context.addressPools.map(({ specOnly }) => specOnly)))
+  for (const ip of listNodePoolAddresses(
+    cluster.context.addressPools.map(({ withoutStatus }) => withoutStatus),
+  ))
     addAddress(ip);
   for (const key of keys) {
     const objects = cluster.objectsOf(key);
@@ -92,7 +99,7 @@ export function viewOfScope(
     realServers: all.flatMap(({ realServers }) => realServers),
     realServerSlices: all.flatMap(({ slices }) => slices),
     addressOwners: all.flatMap(({ owner }) => owner ?? []),
-    virtualAddresses: pickEntries(addresses, (ip) => cluster.recordOf(ip)),
+    virtualAddresses: pickEntries(addresses, (ip) => cluster.virtualAddressOf(ip)),
     // The addresses that are taken, but lie outside the scope.
     otherAddresses: { has: (ip) => records[ip] !== undefined && !addresses.has(ip as IpAddress) },
   };

@@ -2,7 +2,7 @@ import { requestedAddresses, requestedNetworks } from '#api';
 import { parseObjectKey, type IpAddress, type ObjectKey } from '#base';
 import { maxServerEntries, maxServices } from '#plan';
 import type { Assignment } from '../addresses/assignment.ts';
-import { addressesClaimedBy } from '../addresses/owner-claims.ts';
+import { addressesRequestedBy } from '../addresses/owner-claims.ts';
 import type { ServiceObjects } from '../stores/cluster-view.ts';
 
 /** Upper bounds of the numbers of IPVS services and real server entries that a VirtualService needs. */
@@ -36,7 +36,7 @@ export class Footprints {
   }
 
   set(key: ObjectKey, footprint: Footprint | undefined): void {
-    this.#total = replace(this.#total, this.get(key), footprint);
+    this.#total = adjustTotal(this.#total, this.get(key), footprint);
     const namespace = namespaceOf(key);
     const inNamespace = this.#namespaces.get(namespace) ?? new Map<ObjectKey, Footprint>();
     if (footprint === undefined) inNamespace.delete(key);
@@ -52,7 +52,7 @@ export class Footprints {
    */
   mayExceedLimits(sizes: Iterable<readonly [ObjectKey, TableSize]>): boolean {
     let next = this.#total;
-    for (const [key, size] of sizes) next = replace(next, this.get(key), size);
+    for (const [key, size] of sizes) next = adjustTotal(next, this.get(key), size);
     return [this.#total, next].some(
       ({ services, entries }) => services > maxServices.perTenant || entries > maxServerEntries,
     );
@@ -61,7 +61,7 @@ export class Footprints {
 
 const zeroSize: TableSize = { services: 0, entries: 0 };
 
-function replace(total: TableSize, before = zeroSize, after = zeroSize): TableSize {
+function adjustTotal(total: TableSize, before = zeroSize, after = zeroSize): TableSize {
   return {
     services: total.services - before.services + after.services,
     entries: total.entries - before.entries + after.entries,
@@ -74,7 +74,7 @@ export function namespaceOf(key: ObjectKey): string {
 
 /**
  * Estimates how large a VirtualService is in IPVS. Its Service or Gateway (`owner`) may ask for further addresses in
- * another load balancer's annotation (`hinted`).
+ * another load balancer's annotation (`foreignAddressAnnotation`).
  * @param assignment the present addresses and ports, which stay in force if the spec is rejected
  */
 export function tableSizeOf(
@@ -82,15 +82,17 @@ export function tableSizeOf(
   assignment: Assignment | undefined,
 ): TableSize {
   if (virtualService === undefined) return zeroSize;
-  const { spec } = virtualService.specOnly;
+  const { spec } = virtualService.withoutStatus;
   const requested =
-    requestedAddresses(spec).length + requestedNetworks(spec).length + (owner?.hinted?.ips.length ?? 0);
+    requestedAddresses(spec).length +
+    requestedNetworks(spec).length +
+    (owner?.foreignAddressAnnotation?.ips.length ?? 0);
   const services = Math.max(
     requested * spec.ports.length,
     assignment === undefined ? 0 : assignment.addresses.length * assignment.ports.length,
   );
   let servers = 0;
-  for (const { specOnly } of realServers) servers += specOnly.spec.addresses?.length ?? 1;
+  for (const { withoutStatus } of realServers) servers += withoutStatus.spec.addresses?.length ?? 1;
   for (const { object } of slices) servers += object.spec.endpoints.length;
   return { services, entries: services * servers };
 }
@@ -100,16 +102,16 @@ export function tableSizeOf(
  * its Service or Gateway.
  */
 export function hasSharingKey({ virtualService, owner }: ServiceObjects): boolean {
-  const { addresses = [] } = virtualService?.specOnly.spec ?? {};
+  const { addresses = [] } = virtualService?.withoutStatus.spec ?? {};
   return owner?.sharingKey !== undefined || addresses.some(({ sharedAs }) => sharedAs !== undefined);
 }
 
 /** The addresses that the spec, the Service or the Gateway asks for. */
 export function wantedAddresses({ virtualService, owner }: ServiceObjects): readonly IpAddress[] {
-  const { addresses = [] } = virtualService?.specOnly.spec ?? {};
+  const { addresses = [] } = virtualService?.withoutStatus.spec ?? {};
   return [
     ...addresses.flatMap(({ ip }) => ip ?? []),
-    ...(owner === undefined ? [] : addressesClaimedBy(owner)),
+    ...(owner === undefined ? [] : addressesRequestedBy(owner)),
   ];
 }
 
@@ -122,8 +124,8 @@ export function serverAddresses({
   realServers,
   slices,
 }: ServiceObjects): readonly IpAddress[] {
-  const addresses = realServers.flatMap(({ specOnly }) => specOnly.spec.addresses ?? []);
-  addresses.push(...(virtualService?.specOnly.spec.sorryServer?.addresses ?? []));
+  const addresses = realServers.flatMap(({ withoutStatus }) => withoutStatus.spec.addresses ?? []);
+  addresses.push(...(virtualService?.withoutStatus.spec.sorryServer?.addresses ?? []));
   for (const { object } of slices) for (const { address } of object.spec.endpoints) addresses.push(address);
   return addresses;
 }

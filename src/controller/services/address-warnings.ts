@@ -1,11 +1,12 @@
 import type { AddressPoolResource } from '#api';
 import { ipFamily, isInIpRange, tryParseIpAddress, type IpAddress, type Problem } from '#base';
 import type { AddressHint, GatewayRecord, ServiceRecord } from '#cluster';
-import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolWithoutStatus, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { annotationKey, splitList } from './annotations.ts';
 
 /**
- * Reports annotations of other load balancers ("hints") that ask for something else than a Service or Gateway has.
+ * Warns of annotations of other load balancers ("hints") that ask for another address or pool than the one that a
+ * Service or Gateway has.
  * @param granted the addresses of its VirtualService
  */
 export function warnOfIgnoredHints(
@@ -33,8 +34,8 @@ export function warnOfIgnoredHints(
   };
   const hasGrantedAddress = (candidate: Pick<AddressPoolResource, 'spec'> | undefined): boolean =>
     granted.some((ip) => candidate?.spec.addresses.some((range) => isInIpRange(ip, range)) === true);
-  // `poolOutline` leaves out the status of a pool, so that a change of it does not wake this reconcile.
-  const poolsByName = pools.part(poolOutline);
+  // `poolWithoutStatus` leaves out the status of a pool, so that a change of it does not wake this reconcile.
+  const poolsByName = pools.part(poolWithoutStatus);
   // An address that is in no pool any more has its own warning. It may well have come from the pool in the annotation,
   // so it is not reported here.
   const isOfOtherPool =

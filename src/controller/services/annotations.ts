@@ -36,7 +36,7 @@ const annotationRules = {
 type AnnotationName = keyof typeof annotationRules;
 const annotationNames = Object.keys(annotationRules) as AnnotationName[];
 
-function namesOf(kind: AnnotatedKind): readonly AnnotationName[] {
+function annotationNamesOf(kind: AnnotatedKind): readonly AnnotationName[] {
   return annotationNames.filter((name) => annotationRules[name].kinds.some((ruleKind) => ruleKind === kind));
 }
 
@@ -66,7 +66,7 @@ export function fieldsOfAnnotations(
 ): Readonly<Record<string, unknown>> {
   const written = readAnnotations(object);
   return Object.fromEntries(
-    namesOf(kind).flatMap((name) => {
+    annotationNamesOf(kind).flatMap((name) => {
       const rule: AnnotationRule = annotationRules[name];
       const text = written[name];
       return 'field' in rule && text !== undefined ? [[rule.field, rule.toValue(text)]] : [];
@@ -76,7 +76,7 @@ export function fieldsOfAnnotations(
 
 /** Names the annotation or field of a Service or Gateway that a VirtualService field comes from. */
 export function describeField(field: string | number, kind: AnnotatedKind): string {
-  const name = namesOf(kind).find((candidate) => {
+  const name = annotationNamesOf(kind).find((candidate) => {
     const rule: AnnotationRule = annotationRules[candidate];
     return 'field' in rule && rule.field === field;
   });
@@ -90,7 +90,7 @@ export function describeField(field: string | number, kind: AnnotatedKind): stri
 const harmlessAnnotations = ['address-families', 'ip-mode', 'drain', 'director', 'weight'];
 
 export function unknownAnnotations({ annotations }: Annotated, kind: AnnotatedKind): Problem[] {
-  const names = namesOf(kind);
+  const names = annotationNamesOf(kind);
   const known: ReadonlySet<string> = new Set([...names, ...harmlessAnnotations].map(annotationKey));
   return Object.keys(annotations)
     .filter((key) => key.startsWith(annotationKey('')) && !known.has(key))
@@ -101,18 +101,18 @@ export function unknownAnnotations({ annotations }: Annotated, kind: AnnotatedKi
 }
 
 /** The addresses that the annotation names, as written, but each only once. */
-export function addressesOf({ addresses }: Annotations): readonly string[] | undefined {
+export function listAnnotatedAddresses({ addresses }: Annotations): readonly string[] | undefined {
   const texts = splitList(addresses);
-  return texts && [...new Map(texts.map((text) => [canonical(text), text])).values()];
+  return texts && [...new Map(texts.map((text) => [canonicalAddress(text), text])).values()];
 }
 
 /** Whether each of some addresses is in a list, in any spelling. */
 export function areAddressesAmong(some: readonly string[], all: readonly string[]): boolean {
-  const known = new Set(all.map(canonical));
-  return some.every((text) => known.has(canonical(text)));
+  const known = new Set(all.map(canonicalAddress));
+  return some.every((text) => known.has(canonicalAddress(text)));
 }
 
-function canonical(text: string): string {
+function canonicalAddress(text: string): string {
   return tryParseIpAddress(text) ?? text;
 }
 
@@ -120,7 +120,10 @@ export function splitList(text: string | undefined): readonly string[] | undefin
   return text?.split(',').map((part) => part.trim());
 }
 
-/** Returns the address fields of a VirtualService. Pools choose an address for each of `families`. */
+/**
+ * Returns the address fields of a VirtualService. It requests each address in `wanted`, and one from a pool for each of
+ * `families`.
+ */
 export function addressRequests(
   { 'address-pool': pool, 'shared-address': sharedAs }: Annotations,
   { wanted, families }: { readonly wanted: readonly string[]; readonly families: readonly IpFamily[] },

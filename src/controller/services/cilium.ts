@@ -9,11 +9,11 @@ const nodeNameOf = ({ nodeName }: PodRecord) => ({ nodeName });
  * packets of a VIP with `ipMode: VIP` at the network device, and knows only the pods of its own node for them.
  */
 export function warnOfCilium(
-  { externalTrafficPolicy, hasCiliumNodeLimit: hasCiliumNodes }: ServiceRecord,
+  { externalTrafficPolicy, hasCiliumNodeLimit: hasCiliumNodeSelector }: ServiceRecord,
   { pods, nodes }: Pick<TrackedKinds, 'pods' | 'nodes'>,
 ): readonly Problem[] {
-  // `hasCiliumNodes`: the Service has the annotation that limits Cilium to some nodes.
-  if (externalTrafficPolicy !== 'Local' || hasCiliumNodes === true) return [];
+  // The annotation service.cilium.io/node-selector limits Cilium to some nodes, which may exclude the directors.
+  if (externalTrafficPolicy !== 'Local' || hasCiliumNodeSelector === true) return [];
   const listNodes = (key: string, value: string): readonly string[] =>
     pods.store
       .part(nodeNameOf)

@@ -6,7 +6,7 @@ import { virtualAddressName } from '#api';
 import { ipFamily, tryParseIpAddress, type IpFamily } from '#base';
 import type { GatewayRecord, ServiceRecord } from '#cluster';
 import { compilePools, wasNodeAddress, type Pools } from '#plan';
-import { poolOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { poolWithoutStatus, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { readAnnotations, splitList } from './annotations.ts';
 
 /** The forwarding that keeps client addresses on the address of a node: NAT without SNAT, to the pods of that node. */
@@ -24,7 +24,7 @@ export function isNodeAddress(text: string, kinds: TrackedKinds): boolean {
 
 /** Returns the address pools, with the labels of one namespace, by which a pool may admit it. */
 export function readPools(namespace: string, { addressPools, namespaces }: TrackedKinds): Pools {
-  const pools = [...addressPools.store.part(poolOutline).values()];
+  const pools = [...addressPools.store.part(poolWithoutStatus).values()];
   const labels = new Map([[namespace, namespaces.store.get(namespace)?.labels ?? {}]]);
   return compilePools(
     pools.map(({ name, spec }) => ({ metadata: { name }, spec })),

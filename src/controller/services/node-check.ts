@@ -5,6 +5,6 @@ const nodeCheckTiming = { intervalSeconds: 1, timeoutSeconds: 1 };
  * Returns the health check that probes whether a node has ready pods of a Service.
  * @param port `healthCheckNodePort`, or undefined if it is not known yet
  */
-export function nodeCheck(port: number | undefined): object {
+export function nodeHealthCheck(port: number | undefined): object {
   return port === undefined ? { none: {} } : { http: { path: '/healthz' }, port, ...nodeCheckTiming };
 }

@@ -25,7 +25,7 @@ export interface DesiredObject {
   readonly type: ResourceType;
   readonly name: string;
   /** The spec as a user would write it, without defaults. */
-  readonly written: Readonly<Record<string, unknown>>;
+  readonly specWithoutDefaults: Readonly<Record<string, unknown>>;
   /** The spec with all defaults, as the store has it. */
   readonly spec: VirtualServiceSpec | RealServerSpec;
 }
@@ -60,17 +60,17 @@ interface LastWrite {
 export class OwnedObjects {
   readonly #options: OwnedObjectsOptions;
   /** Our own writes that the watch has not delivered yet. */
-  readonly #written = new Map<string, LastWrite>();
+  readonly #pendingWrites = new Map<string, LastWrite>();
 
   constructor(options: OwnedObjectsOptions) {
     this.#options = options;
   }
 
   /**
-   * Returns the desired objects whose name a user's object has already. With `adoptsOrphans`, an object without an
-   * owner is no collision, because it will be taken over.
+   * Returns the desired objects whose names are already taken by objects that we do not own, such as a user's. With
+   * `adoptsOrphans`, an object without an owner is no collision, because it will be taken over.
    */
-  async findForeign<T extends Pick<DesiredObject, 'type' | 'name'>>(
+  async findNameCollisions<T extends Pick<DesiredObject, 'type' | 'name'>>(
     { namespace, adoptsOrphans = false }: Pick<Owner, 'namespace'> & { readonly adoptsOrphans?: boolean },
     desired: readonly T[],
     signal: AbortSignal,
@@ -84,13 +84,13 @@ export class OwnedObjects {
   }
 
   /**
-   * Creates the object, or updates its spec if it differs. Call `findForeign` first. If a user creates an object with
+   * Creates the object, or updates its spec if it differs. Call `findNameCollisions` first. If a user creates an object with
    * this name concurrently, the API server rejects ours.
    * @throws KubeError LVS_KUBE_CONFLICT when the store is behind
    */
   async #write(owner: Owner, desired: DesiredObject, signal: AbortSignal): Promise<void> {
     const { client, fieldManager, ownerType } = this.#options;
-    const { type, name, written, spec } = desired;
+    const { type, name, specWithoutDefaults, spec } = desired;
     const { namespace, uid } = owner;
     const found = await this.#find(type, objectKey({ namespace, name }), signal);
     if (this.#isWritePending(owner, desired)) return;
@@ -104,7 +104,8 @@ export class OwnedObjects {
     };
     let resourceVersion = found?.resourceVersion ?? '';
     if (found !== undefined && found.owner?.uid !== uid) {
-      // It belonged to a deleted owner of this name. An apply could keep that reference, and only one is allowed.
+      // The object has no owner, or belonged to a deleted owner of this name. An apply could keep the old reference,
+      // and only one controller reference is allowed.
       const metadata = { resourceVersion, ownerReferences: [reference] };
       const owned = await client.mergePatch(
         type,
@@ -123,7 +124,7 @@ export class OwnedObjects {
         ...(found && { uid: found.uid, resourceVersion }),
         ownerReferences: [reference],
       },
-      spec: written,
+      spec: specWithoutDefaults,
     };
     const stored = await client
       .apply(type, object, { fieldManager, isForced: found !== undefined, signal })
@@ -136,8 +137,14 @@ export class OwnedObjects {
       });
     // An apply keeps fields that others have added.
     const isUpToDate = isEqualJson(parseSpec(type, stored), spec);
-    const updated = isUpToDate ? stored : await client.update(type, { ...stored, spec: written }, { signal });
-    this.#written.set(idOf(owner, desired), { uid, spec, version: updated.metadata.resourceVersion ?? '0' });
+    const updated = isUpToDate
+      ? stored
+      : await client.update(type, { ...stored, spec: specWithoutDefaults }, { signal });
+    this.#pendingWrites.set(idOf(owner, desired), {
+      uid,
+      spec,
+      version: updated.metadata.resourceVersion ?? '0',
+    });
   }
 
   /**
@@ -182,14 +189,16 @@ export class OwnedObjects {
     return enforced;
   }
 
-  /** Whether this was written, and the store does not have it yet. A write that has arrived is forgotten. */
+  /**
+   * Whether this spec was written, and the store does not have it yet. A write that has reached the store is forgotten.
+   */
   #isWritePending(owner: Owner, desired: DesiredObject): boolean {
     const { type, spec } = desired;
     const id = idOf(owner, desired);
-    const last = this.#written.get(id);
+    const last = this.#pendingWrites.get(id);
     if (last === undefined) return false;
     const isBehind = isOlderVersion(this.#store(type).observedVersion ?? '0', last.version);
-    if (!isBehind) this.#written.delete(id);
+    if (!isBehind) this.#pendingWrites.delete(id);
     return isBehind && last.uid === owner.uid && isEqualJson(last.spec, spec);
   }
 

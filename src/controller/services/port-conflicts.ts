@@ -7,8 +7,8 @@ import { doPortsOverlap } from '#plan';
 type VirtualAddressStore = Pick<ReadableStore<VirtualAddressResource>, 'get'>;
 
 /**
- * Whether another VirtualService has a port of the Service at this address. kube-proxy reads the ports from the Service, so it
- * does not matter what the Service's own VirtualService says.
+ * Whether another VirtualService uses a port of the Service at this address. The ports are taken from the Service and
+ * not from its own VirtualService, because kube-proxy reads them from the Service too.
  */
 export function hasPortConflict(
   service: ServiceRecord,

@@ -32,7 +32,7 @@ export class RepeatedWarnings {
   readonly #clock: Clock;
   readonly #recordsResolved: boolean;
   /** The problems of each object. Losing this is harmless. */
-  readonly #due = new Map<ObjectKey, ReadonlyMap<string, Schedule>>();
+  readonly #schedulesByObject = new Map<ObjectKey, ReadonlyMap<string, Schedule>>();
 
   /**
    * @param options.recordsEnds whether to record an event when a problem ends. It is for a kind without conditions,
@@ -47,32 +47,43 @@ export class RepeatedWarnings {
   /** @returns when to call it again */
   update(regarding: ObjectReference, warnings: readonly Warning[]): WorkResult {
     const key = objectKey(regarding);
-    const last = this.#due.get(key);
+    const last = this.#schedulesByObject.get(key);
     const nowMs = this.#clock.monotonicMs();
-    const due = new Map<string, Schedule>();
+    const schedules = new Map<string, Schedule>();
     for (const { reason, message: note, after } of warnings) {
       const id = `${regarding.uid} ${reason} ${after === undefined ? note : ''}`;
-      if (due.has(id)) continue;
+      if (schedules.has(id)) continue;
       const dueMs = last?.get(id)?.dueMs ?? nowMs + (after === 'Repeat' ? repeatMs : (after ?? 0));
-      due.set(id, dueMs > nowMs ? { dueMs, note: last?.get(id)?.note } : { dueMs: nowMs + repeatMs, note });
+      schedules.set(
+        id,
+        dueMs > nowMs ? { dueMs, note: last?.get(id)?.note } : { dueMs: nowMs + repeatMs, note },
+      );
       if (dueMs <= nowMs)
         this.#recorder.record({ regarding, type: 'Warning', reason, action: 'Serve', note });
     }
     for (const [id, { note }] of last ?? [])
-      if (this.#recordsResolved && note !== undefined && !due.has(id) && id.startsWith(`${regarding.uid} `)) {
+      if (
+        this.#recordsResolved &&
+        note !== undefined &&
+        !schedules.has(id) &&
+        id.startsWith(`${regarding.uid} `)
+      ) {
         const { reason, prefix } = resolved;
         this.#recorder.record({ regarding, type: 'Normal', reason, action: 'Serve', note: prefix + note });
       }
-    if (due.size === 0) {
+    if (schedules.size === 0) {
       this.forget(key);
       return { kind: 'done' };
     }
-    this.#due.set(key, due);
-    return { kind: 'again', afterMs: Math.min(...Array.from(due.values(), ({ dueMs }) => dueMs)) - nowMs };
+    this.#schedulesByObject.set(key, schedules);
+    return {
+      kind: 'again',
+      afterMs: Math.min(...Array.from(schedules.values(), ({ dueMs }) => dueMs)) - nowMs,
+    };
   }
 
   forget(key: ObjectKey): void {
-    this.#due.delete(key);
+    this.#schedulesByObject.delete(key);
   }
 }
 

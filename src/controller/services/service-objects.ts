@@ -10,7 +10,7 @@ import { ipFamily, tryParseIpAddress, type IpFamily, type Problem } from '#base'
 import { realServerType, virtualServiceType, type ServiceRecord } from '#cluster';
 import {
   addressRequests,
-  addressesOf,
+  listAnnotatedAddresses,
   annotationKey,
   fieldsOfAnnotations,
   readAnnotations,
@@ -21,7 +21,7 @@ import {
   type Annotations,
 } from './annotations.ts';
 import { getsNodeAddress, localPodForwarding } from './node-address.ts';
-import { nodeCheck } from './node-check.ts';
+import { nodeHealthCheck } from './node-check.ts';
 import type { DesiredObject } from './owned-objects.ts';
 import { fieldOfPolicy, noPolicy, type AppliedPolicy } from './policies.ts';
 import { canonicalRanges } from './source-ranges.ts';
@@ -78,7 +78,7 @@ export function translateService(
     ...virtualServiceSpec(service, isLocalOnNode),
   };
   const specs = [
-    [virtualServiceType, { ...defaultFlags(service, fields), ...fields }],
+    [virtualServiceType, { ...defaultSchedulerFlags(service, fields), ...fields }],
     [realServerType, { virtualServiceRef: { name }, serviceRef: { name } }],
   ] as const;
   const objects = specs.flatMap(([type, writtenSpec]): DesiredObject[] => {
@@ -92,7 +92,9 @@ export function translateService(
       problems.push(...parsed.problems.map((problem) => toServiceProblem(problem, service, policy)));
       return [];
     }
-    return [{ type, name, written: writtenSpec, spec: parsed.resource.spec as DesiredObject['spec'] }];
+    return [
+      { type, name, specWithoutDefaults: writtenSpec, spec: parsed.resource.spec as DesiredObject['spec'] },
+    ];
   });
   return problems.length === 0 ? { kind: 'served', objects } : { kind: 'refused', problems };
 }
@@ -134,11 +136,11 @@ function virtualServiceSpec(
 }
 
 /**
- * Makes `mh` hash the source port too, with `externalTrafficPolicy: Local`. A node picks a pod per connection, so
+ * With `externalTrafficPolicy: Local`, this makes `mh` hash the source port too. A node picks a pod per connection, so
  * pinning a client to one node gains nothing. With persistence the port is not hashed, because every director must pick
  * the same node whichever connection it sees first.
  */
-function defaultFlags(
+function defaultSchedulerFlags(
   service: ServiceRecord,
   { scheduler, persistence }: Readonly<Record<string, unknown>>,
 ): object {
@@ -158,7 +160,7 @@ function deliveryFields(
   if (externalTrafficPolicy === 'Cluster') return {};
   return {
     forwarding: { method, deliverTo: 'Node' },
-    ...(port === undefined ? {} : { healthCheck: nodeCheck(port) }),
+    ...(port === undefined ? {} : { healthCheck: nodeHealthCheck(port) }),
   };
 }
 
@@ -189,7 +191,7 @@ function keptFamilies(service: ServiceRecord): readonly IpFamily[] {
 
 /** Returns the addresses that the user specified, as written. */
 export function desiredAddresses(service: ServiceRecord): readonly string[] {
-  const named = addressesOf(readAnnotations(service));
+  const named = listAnnotatedAddresses(readAnnotations(service));
   if (named !== undefined) return named;
   return service.loadBalancerIP === undefined ? [] : [service.loadBalancerIP];
 }

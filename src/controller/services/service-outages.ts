@@ -10,9 +10,9 @@ import {
 import type { Problem } from '#base';
 import type { ServiceRecord } from '#cluster';
 import { storedStatus } from '../addresses/stored-status.ts';
-import { endpointsRefused } from '../status/real-server-status.ts';
+import { endpointsRejectedReason } from '../status/real-server-status.ts';
 import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
-import { uninstalled } from '../status/uninstalled.ts';
+import { uninstalledCondition } from '../status/uninstalled.ts';
 
 /** Why clients of an accepted Service are not served. */
 export interface Outage extends Problem {
@@ -45,7 +45,7 @@ export function outagesOf(
   // While one port works, failing servers are no outage.
   const serverFailure = hasWorkingPort(conditions) ? undefined : failed('RealServersAvailable');
   const clientFailure = failed('ClientsServed');
-  const isOutage = clientFailure !== undefined && blocksReady(clientFailure, conditions);
+  const isClientOutage = clientFailure !== undefined && blocksReady(clientFailure, conditions);
   return [
     ...(programmingFailure === undefined
       ? []
@@ -57,7 +57,9 @@ export function outagesOf(
             ? { reason: serverFailure.reason, message: serverFailure.message, isQuiet: false }
             : endpointOutage(serverFailure, service, realServer),
         ]),
-    ...(isOutage ? [{ reason: clientFailure.reason, message: clientFailure.message, isQuiet: true }] : []),
+    ...(isClientOutage
+      ? [{ reason: clientFailure.reason, message: clientFailure.message, isQuiet: true }]
+      : []),
   ];
 }
 
@@ -70,7 +72,7 @@ function directorOutages(
   // of a Service wakes kube-proxy on every node.
   if (reason === 'DirectorsPending' && isServed)
     return isOverdue ? [{ reason, message, isQuiet: false }] : [];
-  return [{ reason, message, isQuiet: isServed || reason === uninstalled.reason }];
+  return [{ reason, message, isQuiet: isServed || reason === uninstalledCondition.reason }];
 }
 
 function endpointOutage(
@@ -80,15 +82,15 @@ function endpointOutage(
 ): Outage {
   if (reason !== 'NoRealServers' && reason !== 'NoneServing') return { reason, message, isQuiet: false };
   const rejection = whyAllEndpointsRejected(realServer);
-  if (rejection !== undefined) return { reason: endpointsRefused, message: rejection, isQuiet: true };
+  if (rejection !== undefined) return { reason: endpointsRejectedReason, message: rejection, isQuiet: true };
   const { endpoints = [] } = realServer === undefined ? {} : readRealServerStatus(realServer);
-  const idle = endpoints.filter(({ phase }) => phase !== 'Serving');
-  const shown = idle
+  const notServing = endpoints.filter(({ phase }) => phase !== 'Serving');
+  const shown = notServing
     .slice(0, maxShownEndpoints)
     .map((endpoint) => `${endpoint.podName ?? endpoint.address} (${endpoint.reason})`);
   const why =
-    idle.length > 0
-      ? `${shown.join(', ')}${idle.length > maxShownEndpoints ? ' and others' : ''}`
+    notServing.length > 0
+      ? `${shown.join(', ')}${notServing.length > maxShownEndpoints ? ' and others' : ''}`
       : hasSelector
         ? 'no running pod matches its selector and targetPort'
         : 'it has no selector, and no EndpointSlice lists an endpoint for it';

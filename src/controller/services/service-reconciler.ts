@@ -32,9 +32,9 @@ import {
 } from '#kube';
 import { storedStatus } from '../addresses/stored-status.ts';
 import { nodeOf, statusOfDirector } from '../directors/live-directors.ts';
-import { endpointsRefused } from '../status/real-server-status.ts';
+import { endpointsRejectedReason } from '../status/real-server-status.ts';
 import { whyAllEndpointsRejected } from '../status/rejection-of-all.ts';
-import { sliceOutline, type TrackedKinds } from '../stores/tracked-kinds.ts';
+import { endpointSliceSummary, type TrackedKinds } from '../stores/tracked-kinds.ts';
 import { warnOfIgnoredHints, warnOfLostAddresses } from './address-warnings.ts';
 import { readAnnotations, describeAnnotation, warnOfWrongKindAnnotations } from './annotations.ts';
 import { warnOfCilium } from './cilium.ts';
@@ -58,7 +58,7 @@ import {
 } from './service-objects.ts';
 import { outagesOf } from './service-outages.ts';
 import { serviceStatus, ingressToHandBack, type ServiceStatus } from './service-status.ts';
-import { warnOfClosedAddresses, invalidRangesProblem, needsRangesOnNodes } from './source-ranges.ts';
+import { warnOfVipsWithoutSourceRange, invalidRangesProblem, needsRangesOnNodes } from './source-ranges.ts';
 
 export interface ServiceReconcilerOptions extends Omit<OwnedObjectsOptions, 'ownerType'> {
   readonly kinds: TrackedKinds;
@@ -119,7 +119,8 @@ export class ServiceReconciler {
       // A finalizer can keep the Service after its VirtualService is gone. Its status must then lose the address.
       const hasAddress =
         ownedBy(entry.object, this.#options.kinds.virtualServices.store.get(key)) !== undefined;
-      if (conditionsOf(entry.object).length > 0 && !hasAddress) await this.#write(entry, {}, [], signal);
+      if (conditionsOf(entry.object).length > 0 && !hasAddress)
+        await this.#applyStatus(entry, {}, [], signal);
       return { kind: 'done' };
     }
     if (entry !== undefined && this.#isServedByUs(entry.object)) return this.#serve(entry, signal);
@@ -175,9 +176,11 @@ export class ServiceReconciler {
       problems,
       outages: [...(rejection === undefined ? [] : [describeRejection(rejection)]), ...outages],
       virtualService,
+      // Whether each node serves the VIP for its own pods, so that source ranges are checked against the pods'
+      // addresses.
       hasRangesOnNodes: needsRangesOnNodes(service) && !this.#hasOldDirector(),
       hasPortConflict: (ip) => hasPortConflict(service, ip, records),
-      isOfNode: (ip) => isNodeAddress(ip, kinds),
+      isNodeAddress: (ip) => isNodeAddress(ip, kinds),
       isReleased: (ip) =>
         (cannotBeCreated && this.#served.get(key) === service.uid) ||
         // An address that another program has published is not ours to release.
@@ -186,7 +189,7 @@ export class ServiceReconciler {
     });
     const stored = { loadBalancer: { ingress: service.ingress }, conditions: conditionsOf(service) };
     if (!isEqualJson([status, assigned], [stored, service.hints.assignedAddresses]))
-      await this.#write(entry, status, assigned, signal);
+      await this.#applyStatus(entry, status, assigned, signal);
     const accepted = status.conditions.find(({ type }) => type === acceptedCondition);
     const isRejected = problems.length === 0 && accepted?.status === 'False';
     const publishedIps = service.ingress.flatMap(({ ip }) => ip ?? []);
@@ -235,8 +238,8 @@ export class ServiceReconciler {
         service.sourceRanges,
         signal,
       );
-      // `isClosed` means that the source ranges are invalid, so that all new clients are refused.
-      if (enforced?.isClosed === true) problems.push(invalidRangesProblem);
+      // `admitsNoClient` means that the source ranges are invalid, so that all new clients are refused.
+      if (enforced?.admitsNoClient === true) problems.push(invalidRangesProblem);
       return undefined;
     });
     return { problems, rejection };
@@ -249,7 +252,7 @@ export class ServiceReconciler {
     const addresses = service.ingress.flatMap(({ ip }) => ip ?? []);
     return [
       ...this.#rejectedEndpoints(key),
-      ...warnOfClosedAddresses(service),
+      ...warnOfVipsWithoutSourceRange(service),
       ...(this.#isLocalOnNode(service) ? [] : warnOfCilium(service, this.#options.kinds)),
       ...warnOfPortConflicts(service, virtualAddresses.store),
       ...warnOfCapturedAddresses(addresses, servicePorts.store, key),
@@ -265,7 +268,7 @@ export class ServiceReconciler {
     const names = new Set(ports.map((port) => port.name ?? ''));
     // `followsService` means that Kubernetes manages the slice from the Service's selector.
     const slices = this.#options.kinds.endpointSlices.store
-      .part(sliceOutline)
+      .part(endpointSliceSummary)
       .byIndex('service', objectKey({ namespace, name }));
     return (
       hasSelector &&
@@ -282,7 +285,7 @@ export class ServiceReconciler {
     const realServer = realServers.store.get(key);
     const isOwned = isOwnerOfType(serviceType, realServer?.metadata.controller);
     const rejection = isOwned ? whyAllEndpointsRejected(realServer) : undefined;
-    if (rejection !== undefined) return [{ reason: endpointsRefused, message: rejection }];
+    if (rejection !== undefined) return [{ reason: endpointsRejectedReason, message: rejection }];
     const object = `RealServer ${key}`;
     // The index `trouble` has the directors that report a failure or a rejection for the object.
     const [message] = directors.store
@@ -322,7 +325,7 @@ export class ServiceReconciler {
     const wanted = ownedTypes.map((type) => ({ type, name }));
     // A Service that we have served had these names, and backup programs restore objects without their owners.
     const adoptsOrphans = service.hints.assignedAddresses.length > 0;
-    const foreign = await this.#objects.findForeign({ ...service, adoptsOrphans }, wanted, signal);
+    const foreign = await this.#objects.findNameCollisions({ ...service, adoptsOrphans }, wanted, signal);
     if (foreign.length === 0) return this.#desiredObjectsWithPolicy(service);
     const kinds = foreign.map(({ type }) => type.kind).join(' and a ');
     const message = `There is a ${kinds} ${service.name} that belongs to no Service. Delete it or rename the Service.`;
@@ -343,7 +346,7 @@ export class ServiceReconciler {
     this.#served.delete(key);
     // The Service was never ours.
     if (stored !== undefined && conditionsOf(stored).length === 0 && !this.#isOwned(key)) return true;
-    const service = await this.#read(key, signal);
+    const service = await this.#fetchService(key, signal);
     if (service === undefined || service.object.isDeleting) return true;
     if (service.type === 'LoadBalancer' && this.#isServedByUs(service.object)) return true;
     if (conditionsOf(service.object).length > 0) {
@@ -351,7 +354,7 @@ export class ServiceReconciler {
       const ingress = ingressForMetalLB.filter(({ ip = '' }) => !isNodeAddress(ip, this.#options.kinds));
       if (service.type === 'LoadBalancer' && !this.#isUninstalling())
         this.#recordNotServed(service.object, ingress.length > 0);
-      await this.#write(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);
+      await this.#applyStatus(service, ingress.length > 0 ? { loadBalancer: { ingress } } : {}, [], signal);
     }
     if (service.type === 'LoadBalancer' && returnsToMetalLB(service.object) && !this.#isUninstalling()) {
       // The VirtualService is deleted without a drain. A director that drains would keep the address, and refuse
@@ -382,7 +385,7 @@ export class ServiceReconciler {
     });
   }
 
-  async #read(key: ObjectKey, signal: AbortSignal) {
+  async #fetchService(key: ObjectKey, signal: AbortSignal) {
     const { namespace, name } = parseObjectKey(key);
     const { client } = this.#options;
     const options = { namespace, fieldSelector: `metadata.name=${name}` };
@@ -397,7 +400,7 @@ export class ServiceReconciler {
    * Applies the status. Our fields that it omits are removed, and those of other field managers stay. The status of a
    * Service takes annotations too, so recording the assigned addresses needs no right to change its spec.
    */
-  async #write(
+  async #applyStatus(
     {
       object: { namespace, name, uid },
       resourceVersion,

@@ -4,7 +4,7 @@ import { acceptedCondition, readyCondition, type IngressRecord, type ServiceReco
 import { addressNotKept } from '../addresses/assign-addresses.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
 import { withoutRemedy } from '../status/readiness.ts';
-import { uninstalled } from '../status/uninstalled.ts';
+import { uninstalledCondition } from '../status/uninstalled.ts';
 
 /** The part of the status of a Service that is ours. */
 export interface ServiceStatus {
@@ -13,7 +13,7 @@ export interface ServiceStatus {
   readonly conditions: readonly Condition[];
 }
 
-interface ServiceFacts {
+interface ServiceStatusInput {
   /** Why the Service is not served as requested. */
   readonly problems: readonly Problem[];
   /** Why clients are not served, whether the spec is accepted or not. */
@@ -30,7 +30,7 @@ interface ServiceFacts {
    */
   readonly hasPortConflict: (ip: string) => boolean;
   /** Whether it is the address of a node. With `ipMode: VIP`, kube-proxy in `ipvs` mode would give it to all nodes. */
-  readonly isOfNode: (ip: string) => boolean;
+  readonly isNodeAddress: (ip: string) => boolean;
   /** Whether the Service has lost this address, whatever its VirtualService says. */
   readonly isReleased: (ip: string) => boolean;
   /** RFC 3339, for a condition that changes. */
@@ -48,18 +48,18 @@ export function serviceStatus(
     virtualService,
     hasRangesOnNodes,
     hasPortConflict,
-    isOfNode,
+    isNodeAddress,
     isReleased,
     now,
-  }: ServiceFacts,
+  }: ServiceStatusInput,
 ): ServiceStatus {
   const status = virtualService && storedStatus(virtualService).status;
   const accepted = status?.conditions.find(({ type }) => type === 'Accepted');
   const { ingress } = service;
-  const desiredCondition = failureOf(problems) ?? accepted;
+  const desiredAccepted = falseConditionOf(problems) ?? accepted;
   const ready =
-    failureOf([...(desiredCondition?.status === 'False' ? [desiredCondition] : []), ...outages]) ??
-    (accepted && describeServed(status?.conditions));
+    falseConditionOf([...(desiredAccepted?.status === 'False' ? [desiredAccepted] : []), ...outages]) ??
+    (accepted && readyConditionWhenServed(status?.conditions));
   const addresses =
     virtualService === undefined || status === undefined || accepted === undefined
       ? ingress
@@ -80,14 +80,14 @@ export function serviceStatus(
         .map((entry) =>
           entry.ip !== undefined &&
           entry.ipMode !== 'Proxy' &&
-          (hasPortConflict(entry.ip) || isOfNode(entry.ip))
+          (hasPortConflict(entry.ip) || isNodeAddress(entry.ip))
             ? { ...entry, ipMode: 'Proxy' }
             : entry,
         ),
     },
     conditions: [
-      ...merge(acceptedCondition, service.accepted, desiredCondition, now),
-      ...merge(readyCondition, service.ready, ready, now),
+      ...updateCondition(acceptedCondition, service.accepted, desiredAccepted, now),
+      ...updateCondition(readyCondition, service.ready, ready, now),
     ],
   };
 }
@@ -121,24 +121,28 @@ function unservedIngress(
  * Returns the Ready condition of a served Service. The advice in the VirtualService's message is removed, because it is
  * about objects that the user of a Service does not write.
  */
-function describeServed(conditions: readonly Condition[] = []): ConditionState {
+function readyConditionWhenServed(conditions: readonly Condition[] = []): ConditionState {
   const fault = conditions.find(
     ({ type, reason }) => (type === 'Ready' && reason === 'Degraded') || type === 'ClientsServed',
   );
-  const first = withoutRemedy(fault?.message ?? 'The directors have it, and ready pods for it.');
+  const mainMessage = withoutRemedy(fault?.message ?? 'The directors have it, and ready pods for it.');
   // A Service has no condition `Warnings`, so they are appended to this message.
   const warnings = conditions.flatMap(({ type, message }) => (type === 'Warnings' ? message : []));
-  return { status: 'True', reason: fault ? 'Degraded' : 'Ready', message: [first, ...warnings].join('\n') };
+  return {
+    status: 'True',
+    reason: fault ? 'Degraded' : 'Ready',
+    message: [mainMessage, ...warnings].join('\n'),
+  };
 }
 
 /** The first problem gives the reason, and the message names all. */
-function failureOf(problems: readonly Problem[]): ConditionState | undefined {
+function falseConditionOf(problems: readonly Problem[]): ConditionState | undefined {
   const [first] = problems;
   const message = [...new Set(problems.map((problem) => problem.message))].join(' ');
   return first && { status: 'False', reason: first.reason, message };
 }
 
-function merge(
+function updateCondition(
   type: string,
   last: Condition | undefined,
   desiredCondition: ConditionState | undefined,
@@ -151,8 +155,10 @@ function merge(
 }
 
 /**
- * Returns the VirtualService's addresses that a director serves, in the order of the Service's IP families. A published
- * address stays while the VirtualService has it, because directors come and go, and is removed by an uninstall.
+ * Returns the VirtualService's addresses that a director serves, in the order of the Service's IP families. Once
+ * published, an address stays as long as the VirtualService has it, because directors come and go. An uninstall removes
+ * it.
+ *
  * `ipMode: Proxy` tells kube-proxy that packets pass through the director, so it leaves them alone (KEP-1860). Source
  * ranges need `ipMode: VIP`, with which each node checks the ranges for its own pods and serves them itself.
  *
@@ -165,7 +171,7 @@ function ingressOf(
   { addresses, conditions, counts }: VirtualServiceStatus,
   { isToNodes, hasRangesOnNodes, isInForce }: Record<'isToNodes' | 'hasRangesOnNodes' | 'isInForce', boolean>,
 ): readonly IngressRecord[] {
-  if (conditions.some(({ reason }) => reason === uninstalled.reason))
+  if (conditions.some(({ reason }) => reason === uninstalledCondition.reason))
     return ingressToHandBack({ ingress: published, hints });
   const isServed = isToNodes || (counts?.programmed ?? 0) > 0;
   // kube-proxy serves an address of mode VIP, such as one from MetalLB, and must go on until the directors do.

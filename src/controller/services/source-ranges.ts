@@ -22,7 +22,7 @@ export function canonicalRanges(
     if (network === undefined) return [range];
     return families.includes(ipFamily(network.address)) ? [formatCidr(network)] : [];
   });
-  const closed = families.filter((family) => isClosed(family, userRanges));
+  const closed = families.filter((family) => lacksRangeOfFamily(family, userRanges));
   return [...new Set([...ranges, ...closed.map((family) => noClient[family])])];
 }
 
@@ -32,7 +32,6 @@ export function canonicalRanges(
  */
 export function needsRangesOnNodes(service: ServiceRecord): boolean {
   return (
-    // `hasRangesFromAnnotation`: the ranges come from an annotation instead of the spec.
     service.hasRangesFromAnnotation !== true &&
     readNetworks(service.sourceRanges).some(({ prefixLength }) => prefixLength > 0) &&
     readAnnotations(service)['ip-mode'] !== 'Proxy'
@@ -41,8 +40,8 @@ export function needsRangesOnNodes(service: ServiceRecord): boolean {
 
 export interface EnforcedRanges {
   readonly ranges: readonly string[];
-  /** Whether they admit no client, because the ranges that the user wrote cannot be served. */
-  readonly isClosed: boolean;
+  /** True if the ranges that the user wrote cannot be served. */
+  readonly admitsNoClient: boolean;
 }
 
 /**
@@ -58,8 +57,8 @@ export function enforcedRanges(
   const families = [...new Set(requestedAddresses(stored).map(({ family }) => family))];
   const ranges = canonicalRanges(userRanges, families);
   return ranges.length <= maxSourceRanges && readNetworks(ranges).length === ranges.length
-    ? { ranges, isClosed: false }
-    : { ranges: families.map((family) => noClient[family]), isClosed: true };
+    ? { ranges, admitsNoClient: false }
+    : { ranges: families.map((family) => noClient[family]), admitsNoClient: true };
 }
 
 /** The problem that is added to those of a Service or Gateway whose source ranges are invalid. */
@@ -69,10 +68,10 @@ export const invalidRangesProblem: Problem = {
 };
 
 /** Reports the addresses of a Service that admit no client, which its author may not have meant. */
-export function warnOfClosedAddresses({ ingress, sourceRanges }: ServiceRecord): readonly Problem[] {
+export function warnOfVipsWithoutSourceRange({ ingress, sourceRanges }: ServiceRecord): readonly Problem[] {
   return ingress
     .flatMap(({ ip = '' }) => tryParseIpAddress(ip) ?? [])
-    .filter((ip) => isClosed(ipFamily(ip), sourceRanges))
+    .filter((ip) => lacksRangeOfFamily(ipFamily(ip), sourceRanges))
     .map((ip) => {
       const family = ipFamily(ip);
       const message =
@@ -82,7 +81,7 @@ export function warnOfClosedAddresses({ ingress, sourceRanges }: ServiceRecord):
     });
 }
 
-function isClosed(family: IpFamily, userRanges: readonly string[]): boolean {
+function lacksRangeOfFamily(family: IpFamily, userRanges: readonly string[]): boolean {
   return (
     userRanges.length > 0 && readNetworks(userRanges).every(({ address }) => ipFamily(address) !== family)
   );

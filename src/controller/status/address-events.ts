@@ -1,7 +1,7 @@
 import { apiVersion } from '#api';
 import { objectKey, type IpAddress } from '#base';
 import type { EventRecorder } from '#kube';
-import { addNetworkFacts } from '../addresses/addresses-in-use.ts';
+import { addAddressConflicts } from '../addresses/addresses-in-use.ts';
 import type { Assignment } from '../addresses/assignment.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
 import type { Decisions } from '../decide.ts';
@@ -18,7 +18,7 @@ export function recordAddressChanges(
   { last, next }: { readonly last: Decisions | undefined; readonly next: Decisions },
 ): void {
   // These are addresses that another host on the network uses, so that no director can serve them.
-  const { unservableAddresses: unservable = [] } = addNetworkFacts(view.facts, view.directors);
+  const { unservableAddresses: unservable = [] } = addAddressConflicts(view.facts, view.directors);
   for (const { entry } of view.virtualServices) {
     const { key, uid, object } = entry;
     const after = next.virtualServices.get(key);
@@ -34,10 +34,10 @@ export function recordAddressChanges(
     const lost = previousIps.filter((ip) => !nextIps.includes(ip));
     const gained = nextIps.filter((ip) => !previousIps.includes(ip));
     if (previousIps.length === 0 || lost.length + gained.length === 0) continue;
-    const isOfAnotherHost =
+    const isLostToAnotherHost =
       before?.generation === after?.generation && lost.some((ip) => unservable.includes(ip));
     const { name, namespace } = object.metadata;
-    const reason = isOfAnotherHost
+    const reason = isLostToAnotherHost
       ? 'Another host of the network has an address that the AddressPool chose, and no client was served there yet'
       : 'The spec requests other addresses';
     const effects = [

@@ -8,25 +8,24 @@ import {
 } from '#api';
 import type { AddressPoolDecision } from '../addresses/address-pool-decision.ts';
 import { mergeConditions } from '../conditions.ts';
-import { uninstalled } from './uninstalled.ts';
+import { uninstalledCondition } from './uninstalled.ts';
 
 const maxListedOutsidePool = 20;
 
 /**
  * Computes the status of an AddressPool.
  * @param now RFC 3339, for conditions that change
- * @param isWithdrawn whether lvs-operator is being uninstalled
  */
 export function addressPoolStatus(
   decision: AddressPoolDecision,
   stored: Pick<AddressPoolStatus, 'conditions'>,
   now: string,
-  isWithdrawn = false,
+  isUninstalling = false,
 ): AddressPoolStatus {
   const { generation, addresses, allocated, released, releasedAddresses } = decision;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
   const desired = [
-    ...addressPoolConditions(decision, isWithdrawn),
+    ...addressPoolConditions(decision, isUninstalling),
     ...warningsCondition(decision.warnings ?? []),
   ].map((desiredCondition) => ({
     ...desiredCondition,
@@ -49,17 +48,20 @@ export function addressPoolStatus(
 type DesiredCondition = Omit<UndatedCondition<AddressPoolConditionType>, 'observedGeneration'>;
 
 function addressPoolConditions(
-  { outside }: AddressPoolDecision,
-  isWithdrawn: boolean,
+  { keptOutsidePools }: AddressPoolDecision,
+  isUninstalling: boolean,
 ): readonly DesiredCondition[] {
   const ready: DesiredCondition = {
     type: 'Ready',
-    ...(isWithdrawn ? uninstalled : { status: 'True', reason: 'Ready', message: 'The pool is active.' }),
+    ...(isUninstalling
+      ? uninstalledCondition
+      : { status: 'True', reason: 'Ready', message: 'The pool is active.' }),
   };
-  // `outside` has the addresses from this pool that their VirtualServices keep, although no pool allows that any more.
-  if (outside.length === 0) return [ready];
-  const shown = outside.slice(0, maxListedOutsidePool).map(({ ip, owner }) => `${ip} (${owner})`);
-  const more = outside.length > shown.length ? ` and ${outside.length - shown.length} more` : '';
+  // `keptOutsidePools` has the addresses from this pool that their VirtualServices keep, although no pool allows that any more.
+  if (keptOutsidePools.length === 0) return [ready];
+  const shown = keptOutsidePools.slice(0, maxListedOutsidePool).map(({ ip, owner }) => `${ip} (${owner})`);
+  const more =
+    keptOutsidePools.length > shown.length ? ` and ${keptOutsidePools.length - shown.length} more` : '';
   return [
     ready,
     {
@@ -67,7 +69,7 @@ function addressPoolConditions(
       status: 'True',
       reason: 'OutsidePool',
       message:
-        `VirtualServices keep ${outside.length === 1 ? 'an address' : `${outside.length} addresses`} that no AddressPool gives ` +
+        `VirtualServices keep ${keptOutsidePools.length === 1 ? 'an address' : `${keptOutsidePools.length} addresses`} that no AddressPool gives ` +
         `their namespace any more: ${shown.join(', ')}${more}. Add them to a pool again, or give these VirtualServices others.`,
     },
   ];

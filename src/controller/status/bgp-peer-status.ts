@@ -39,12 +39,17 @@ export async function writeBgpPeerStatus(
     const fault = findFault(name, node, kinds.directors.store.get(node.name));
     return fault === undefined ? [] : `${node.name}: ${fault.replace(/\.$/, '')}.`;
   });
-  const reporting = directors
+  const presentDirectors = directors
     .flatMap((node) => kinds.directors.store.get(node.name) ?? [])
-    // The controller marks a Director as absent if its director does not work.
+    // The controller marks a Director object as absent if its process does not work.
     .filter((director) => !isMarkedAbsent(director));
-  const warnings = reportedProblems(liveDirectors(reporting, kinds.nodes.store), `BGPPeer ${name}`);
-  const status = describe(peer, { total: directors.length, faults, warnings }, formatTime(clock.wallMs()));
+  // `liveDirectors` also leaves out directors whose node is gone or not ready, or that have been withdrawn from it.
+  const warnings = reportedProblems(liveDirectors(presentDirectors, kinds.nodes.store), `BGPPeer ${name}`);
+  const status = computePeerStatus(
+    peer,
+    { total: directors.length, faults, warnings },
+    formatTime(clock.wallMs()),
+  );
   if (isEqualJson(status, readBgpPeerStatus(peer))) return { kind: 'done' };
   try {
     await client.mergePatch(
@@ -54,7 +59,7 @@ export async function writeBgpPeerStatus(
       { subresource: 'status', fieldManager, signal },
     );
   } catch (error) {
-    // The CRD of 0.3.0 has no status.
+    // The CRD of our release 0.3.0 has no status subresource.
     if (!isKubeError(error, 'LVS_KUBE_NOT_FOUND')) throw error;
   }
   return { kind: 'done' };
@@ -80,7 +85,11 @@ interface Sessions {
   readonly warnings: readonly Problem[];
 }
 
-function describe(peer: BgpPeerResource, { total, faults, warnings }: Sessions, now: string): BgpPeerStatus {
+function computePeerStatus(
+  peer: BgpPeerResource,
+  { total, faults, warnings }: Sessions,
+  now: string,
+): BgpPeerStatus {
   const up = total - faults.length;
   const message = [
     `${up} of ${formatCount(total, 'session')} up.`,

@@ -31,11 +31,11 @@ export class ConditionEvents {
   }
 
   record(regarding: ObjectReference, before: readonly Condition[], after: readonly Condition[]): void {
-    const health = after.filter(isOfHealth);
+    const health = after.filter(isDelayedCondition);
     this.#record(
       regarding,
       before,
-      after.filter((condition) => !isOfHealth(condition)),
+      after.filter((condition) => !isDelayedCondition(condition)),
     );
     const pending = this.#pending.get(regarding.uid);
     if (pending !== undefined) {
@@ -65,6 +65,6 @@ export class ConditionEvents {
   }
 }
 
-function isOfHealth({ type }: Condition): boolean {
+function isDelayedCondition({ type }: Condition): boolean {
   return type === 'RealServersAvailable' || type === 'Warnings';
 }

@@ -11,7 +11,7 @@ import type { ObjectReference, ReadableStore, ResourceType } from '#kube';
 import type { AddressRecords } from '#plan';
 import type { ControllerKinds } from '../stores/controller-stores.ts';
 
-type Subjects = Pick<ControllerKinds, 'virtualServices' | 'realServers' | 'addressPools' | 'directors'>;
+type SubjectKinds = Pick<ControllerKinds, 'virtualServices' | 'realServers' | 'addressPools' | 'directors'>;
 
 /**
  * Finds the object on which to record an event about a work queue key. Users do not write VirtualAddresses, so their
@@ -21,7 +21,7 @@ type Subjects = Pick<ControllerKinds, 'virtualServices' | 'realServers' | 'addre
  * @returns undefined if the object was deleted
  */
 export function findEventSubject(
-  kinds: Subjects,
+  kinds: SubjectKinds,
   records: AddressRecords,
   key: string,
 ): ObjectReference | undefined {

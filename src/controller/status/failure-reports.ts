@@ -1,7 +1,7 @@
 import { formatErrorForUser, type Logger } from '#base';
 import { isKubeError, type EventRecorder, type KubeError, type ObjectReference } from '#kube';
 
-export interface FailureReportsOptions {
+export interface WriteFailureReporterOptions {
   readonly logger: Logger;
   readonly recorder: Pick<EventRecorder, 'record'>;
   /** @returns the event reference for a key's object, or undefined if the object was deleted */
@@ -13,12 +13,12 @@ export interface FailureReportsOptions {
  * one line when they all succeed again. If the API server rejects a write, an event on the object gives the reason,
  * since its author cannot read the log.
  */
-export class FailureReports {
-  readonly #options: FailureReportsOptions;
-  /** Keys that fail, by kind and advice. */
+export class WriteFailureReporter {
+  readonly #options: WriteFailureReporterOptions;
+  /** The keys of the objects whose writes fail, by kind and then by the logged advice (`adviceFor`). */
   readonly #failing = new Map<string, Map<string, Set<string>>>();
 
-  constructor(options: FailureReportsOptions) {
+  constructor(options: WriteFailureReporterOptions) {
     this.#options = options;
   }
 
@@ -26,6 +26,7 @@ export class FailureReports {
   failed(key: string, error: unknown): void {
     // This is expected when the process loses the Lease, and no user can correct it.
     if (isKubeError(error, 'LVS_KUBE_NOT_LEADER')) return;
+    // `isRejection` covers an invalid request, a missing permission, a quota, a policy and a webhook.
     if (isKubeError(error) && error.isRejection) this.#recordEvent(key, error);
     const advice = adviceFor(error);
     const ofKind = this.#failing.get(kindOf(key)) ?? new Map<string, Set<string>>();
@@ -64,6 +65,7 @@ function adviceFor(error: unknown): string {
   if (!isKubeError(error)) return 'cannot reconcile; trying again';
   if (error.isRightMissing)
     return "not allowed by the API server; compare the controller's permissions with the documentation";
+  // `LVS_KUBE_REFUSED` means that the API server finds the request itself invalid.
   if (error.code === 'LVS_KUBE_REFUSED')
     return 'refused by the API server; check that the CRDs match this version';
   if (error.isRejection) return 'not allowed by a quota, a policy or a webhook of the cluster; trying again';

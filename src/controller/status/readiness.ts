@@ -26,8 +26,8 @@ export function describeReady(
       warnings.find(({ message, isIdle }) => isIdle !== true && blocker.message.includes(message)) ?? blocker;
     return { type, status: 'False', reason: blocker.reason, message: blocker.message + remedyOf(cause) };
   }
-  // The table of reasons (`lookUpReason`) gives each reason a severity and, for some, the type of the `condition` that
-  // carries it. Only those count as faults here.
+  // The table of reasons (`lookUpReason`) gives each reason a severity. For some reasons, it also names the type of
+  // `condition` that reports them. A condition counts as a fault only if it has such a reason.
   const faults = [
     ...conditions.filter((condition) => lookUpReason(condition.reason).condition !== undefined),
     ...warnings.filter(({ isIdle }) => isIdle !== true),

@@ -21,16 +21,16 @@ import { formatCount, type Problem, type Reason } from '#base';
 import type { RealServerSummary, Rejection } from '#plan';
 import { describeProbes, type RealServerHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
-import { uninstalled } from './uninstalled.ts';
+import { uninstalledCondition } from './uninstalled.ts';
 import type { RejectedEndpoint, Resolution, ResolvedEndpoint } from '../endpoints/resolve-endpoints.ts';
 import type { EndpointWeight } from '#weight-pools';
 import { mergeConditions } from '../conditions.ts';
-import { hasServers, areAllServersDown } from '../endpoints/virtual-service-needs.ts';
+import { hasServingEndpoints, areAllServersDown } from '../endpoints/virtual-service-needs.ts';
 
 export interface RealServerStatusInput {
   readonly realServer: RealServerResource;
   readonly virtualService: VirtualServiceResource | undefined;
-  /** The endpoints that were found, those that are rejected (`refused`), and why there are none (`absence`). */
+  /** The endpoints that were found, those that are rejected (`refused`), and why there are none (`whyEmpty`). */
   readonly resolution: Resolution;
   /** The load-based weights by address, if there are any. */
   readonly weights?: ReadonlyMap<string, EndpointWeight> | undefined;
@@ -45,7 +45,7 @@ export interface RealServerStatusInput {
   /** The other problems that directors report. @default none */
   readonly reported?: readonly Problem[] | undefined;
   /** The number of directors that serve and have reported. */
-  readonly directors: number;
+  readonly directorCount: number;
   /** Whether lvs-operator is being uninstalled. */
   readonly isWithdrawn?: boolean | undefined;
   /** The conditions that were written last, if the object in the store is older. */
@@ -59,7 +59,7 @@ const maxListedEndpoints = 50;
 
 /** The status of a RealServer. Every message says what to do, or what the controller waits for. */
 export function computeRealServerStatus(input: RealServerStatusInput): RealServerStatus {
-  const { realServer, lastConditions, now, health, directors } = input;
+  const { realServer, lastConditions, now, health, directorCount } = input;
   const { generation } = realServer.metadata;
   const endpointGroups = groupEndpoints(input);
   const accepted = acceptedCondition(input);
@@ -68,8 +68,8 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     desiredCondition(
       'Ready',
       input.isWithdrawn === true
-        ? { isTrue: false, ...uninstalled }
-        : readyCondition(input, { accepted, resolved, found: endpointGroups }),
+        ? { isTrue: false, ...uninstalledCondition }
+        : readyCondition(input, { accepted, resolved, endpointGroups }),
       generation,
     ),
     desiredCondition('Accepted', accepted, generation),
@@ -106,7 +106,7 @@ export function computeRealServerStatus(input: RealServerStatusInput): RealServe
     },
     ...(health === undefined
       ? {}
-      : { directorsHealthy: `${directors - health.failingOn.length}/${directors}` }),
+      : { directorsHealthy: `${directorCount - health.failingOn.length}/${directorCount}` }),
     check: checkOf(input),
     weightRange: describeWeights(
       input,
@@ -171,7 +171,7 @@ function groupEndpoints({ realServer, resolution, rejections }: RealServerStatus
  */
 export const endpointsNotStored = 'EndpointsNotStored';
 /** The reason for endpoints that exist but are not allowed. */
-export const endpointsRefused = 'EndpointsRefused';
+export const endpointsRejectedReason = 'EndpointsRefused';
 
 interface PartialCondition {
   readonly isTrue: boolean;
@@ -218,16 +218,16 @@ function resolvedEndpointsCondition(
       reason: 'Refusing',
       message: 'There are none: the directors refuse these clients.',
     };
-  const { endpoints, absence } = resolution;
+  const { endpoints, whyEmpty } = resolution;
   // On the address of a node, only that node's pods are used. Pods on other nodes are a fault only if no endpoint
   // serves.
   const first = refused.find(({ reason }) => reason !== 'PodOnOtherNode' || serving.length === 0);
   if (first !== undefined) {
     const others = refused.length === 1 ? '' : ` ${refused.length - 1} more are refused, too.`;
-    return { isTrue: false, reason: endpointsRefused, message: `${first.message}${others}` };
+    return { isTrue: false, reason: endpointsRejectedReason, message: `${first.message}${others}` };
   }
   if (endpoints.length === 0) {
-    return { isTrue: false, ...(absence ?? { reason: 'NoEndpoints', message: 'There are no endpoints.' }) };
+    return { isTrue: false, ...(whyEmpty ?? { reason: 'NoEndpoints', message: 'There are no endpoints.' }) };
   }
   return { isTrue: true, reason: 'Resolved', message: 'All endpoints are known.' };
 }
@@ -244,7 +244,7 @@ function misconfiguredConditions({
  * the controller, or only say that the director has not seen a new VirtualService yet.
  */
 function listWarnings({ rejections, reported = [] }: RealServerStatusInput): readonly Problem[] {
-  const repeatedReasons = new Set([...rejections.map(({ reason }) => reason), ...inheritedReasons]);
+  const repeatedReasons = new Set([...rejections.map(({ reason }) => reason), ...reasonsFromVirtualService]);
   return [
     ...rejections.filter(({ severity }) => severity === 'warning'),
     ...reported.filter(({ reason }) => !repeatedReasons.has(reason)),
@@ -255,7 +255,7 @@ function listWarnings({ rejections, reported = [] }: RealServerStatusInput): rea
  * The reasons in the status of a RealServer that only repeat the state of its VirtualService. `NoneUp` means that all
  * servers of the VirtualService fail their checks.
  */
-export const inheritedReasons: readonly Reason[] = [
+export const reasonsFromVirtualService: readonly Reason[] = [
   'VirtualServiceNotFound',
   'VirtualServiceNotAccepted',
   'Uninstalled',
@@ -273,8 +273,8 @@ function healthConditions(
   input: RealServerStatusInput,
   { serving }: EndpointGroups,
 ): readonly PartialCondition[] {
-  const { health, directors } = input;
-  if (checkOf(input) === 'none' || directors === 0) return [];
+  const { health, directorCount } = input;
+  if (checkOf(input) === 'none' || directorCount === 0) return [];
   if (health === undefined) {
     const message =
       serving.length === 0
@@ -293,11 +293,11 @@ function readyCondition(
   {
     accepted,
     resolved,
-    found,
+    endpointGroups,
   }: {
     readonly accepted: PartialCondition;
     readonly resolved: PartialCondition;
-    readonly found: EndpointGroups;
+    readonly endpointGroups: EndpointGroups;
   },
 ): PartialCondition {
   if (!accepted.isTrue) return accepted;
@@ -315,7 +315,7 @@ function readyCondition(
       reason: 'Refusing',
       message: 'The directors refuse the clients that are sent here.',
     };
-  if (found.serving.length > 0) {
+  if (endpointGroups.serving.length > 0) {
     const stateText =
       realServer.spec.weight === 0
         ? 'are ready, but get no new connections with weight 0'
@@ -335,8 +335,8 @@ function readyCondition(
   }
   // A RealServer without pods, such as a canary that is scaled to zero, is Ready while others serve. Without other
   // servers it is not, so that a user can wait for the first pods of a service.
-  const isIdle = resolution.absence?.hasNoPods === true && found.refused.length === 0;
-  if (isIdle && virtualService !== undefined && hasServers(virtualService))
+  const isIdle = resolution.whyEmpty?.hasNoPods === true && endpointGroups.refused.length === 0;
+  if (isIdle && virtualService !== undefined && hasServingEndpoints(virtualService))
     return {
       isTrue: true,
       reason: 'Idle',

@@ -1,10 +1,10 @@
 import { explainEndpoints, readRealServerStatus, readWarnings, type RealServerResource } from '#api';
 import { memoize, type Problem } from '#base';
-import { inheritedReasons, storedConditions } from './real-server-status.ts';
+import { reasonsFromVirtualService, storedConditions } from './real-server-status.ts';
 
-/** A problem of a RealServer, as its VirtualService repeats it. */
+/** A problem of a RealServer, in the form in which the status of its VirtualService repeats it. */
 export interface ServerFault extends Problem {
-  /** Whether the RealServer only has no pods, like a canary between two releases. */
+  /** Whether the only fault is that the RealServer has no pods, like a canary between two releases. */
   readonly isIdle?: boolean;
   /** What the user should do. @default the remedy of the reason */
   readonly remedy?: string | undefined;
@@ -19,7 +19,7 @@ export const faultsOfRealServer = memoize((realServer: RealServerResource): read
   if (failed?.reason === 'VirtualServiceNotFound') return [];
   const isIdle = find('Ready', 'True').some(({ reason }) => reason === 'Idle' || reason === 'Drained');
   const faults: readonly ServerFault[] = [
-    ...(failed === undefined || inheritedReasons.includes(failed.reason)
+    ...(failed === undefined || reasonsFromVirtualService.includes(failed.reason)
       ? []
       : [{ ...explainEndpoints(failed, readRealServerStatus(realServer).endpoints), isIdle }]),
     ...find('Misconfigured', 'True'),

@@ -6,7 +6,7 @@ import { describeDirectors } from '../directors/live-directors.ts';
 import { endpointsNotStored } from './real-server-status.ts';
 
 const type = 'RealServersAvailable';
-type Available = UndatedCondition<typeof type>;
+type AvailableCondition = UndatedCondition<typeof type>;
 
 /**
  * Computes the condition RealServersAvailable of a VirtualService.
@@ -15,13 +15,13 @@ type Available = UndatedCondition<typeof type>;
 export function realServersAvailable(
   decision: VirtualServiceDecision,
   faults: readonly Problem[] | undefined,
-): Available {
+): AvailableCondition {
   // `assignment` has its addresses, `health` the failed checks that directors report, and `withoutServers` the
   // directors whose kernel has no server for it.
   const { assignment, endpoints, warnings, health, withoutServers = [] } = decision;
   const sorryServerNote =
     health?.worst.reason === 'SorryServer' ? ' The sorry server takes the clients.' : '';
-  const unavailable = (reason: Problem['reason'], effect: string): Available => {
+  const unavailable = (reason: Problem['reason'], effect: string): AvailableCondition => {
     const causes = faults?.slice(0, 3).map(({ message }) => message) ?? [];
     return { type, status: 'False', reason, message: [effect, ...causes].join(' ') + sorryServerNote };
   };
@@ -58,7 +58,7 @@ export function realServersAvailable(
   };
 }
 
-export function endpointsNotStoredCondition(why: string): Available {
+export function endpointsNotStoredCondition(why: string): AvailableCondition {
   return {
     type,
     status: 'False',

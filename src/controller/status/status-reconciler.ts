@@ -23,7 +23,7 @@ import type { Decisions } from '../decide.ts';
 import type { AddressRecordWriter } from '../addresses/record-writer.ts';
 import { storedStatus } from '../addresses/stored-status.ts';
 import type { ConditionEvents } from './condition-events.ts';
-import { readStatus } from '../stores/unreadable-objects.ts';
+import { readUnparsedStatus } from '../stores/unreadable-objects.ts';
 import { virtualServiceStatus } from './virtual-service-status.ts';
 
 export interface StatusReconcilerOptions {
@@ -37,11 +37,11 @@ export interface StatusReconcilerOptions {
   /** Always the newest decisions. */
   readonly decisions: Pick<Decisions, 'virtualServices' | 'addressPools'>;
   /** Whether lvs-operator is being uninstalled. */
-  readonly isWithdrawn: () => boolean;
+  readonly isUninstalling: () => boolean;
   /** Returns the API server's error if it has rejected the write of the record (VirtualAddress) of an address. */
-  readonly recordRejection: (ip: IpAddress) => string | undefined;
+  readonly getAddressRecordRejection: (ip: IpAddress) => string | undefined;
   /** Returns the API server's error if it has rejected the write of a RealServerSlice of a VirtualService. */
-  readonly sliceRejection: (key: ObjectKey) => string | undefined;
+  readonly getSliceRejection: (key: ObjectKey) => string | undefined;
   /** Whether a VirtualService has endpoints, or may still get some from RealServers that were not reconciled yet. */
   readonly expectsEndpoints: (key: ObjectKey) => boolean;
   /**
@@ -142,9 +142,11 @@ export class StatusReconciler {
     const decision = this.#options.decisions.virtualServices.get(key);
     // The object is newer than the decision, and another decision follows.
     if (entry === undefined || decision?.uid !== entry.uid) return done;
-    const { addressRecords, recordRejection, sliceRejection } = this.#options;
+    const { addressRecords, getAddressRecordRejection, getSliceRejection } = this.#options;
     const unstored = (decision.assignment?.addresses ?? []).filter(({ ip }) => !addressRecords.isStored(ip));
-    const rejection = unstored.map(({ ip }) => recordRejection(ip)).find((message) => message !== undefined);
+    const rejection = unstored
+      .map(({ ip }) => getAddressRecordRejection(ip))
+      .find((message) => message !== undefined);
     if (rejection !== undefined) {
       const { uid, resourceVersion, object } = entry;
       const stored = { metadata: { ...object.metadata, uid, resourceVersion }, status: object.status };
@@ -153,14 +155,14 @@ export class StatusReconciler {
     // Address records are written first. After the last one, this status is enqueued again.
     if (unstored.length > 0) return done;
     const stored = storedStatus(entry.object).status;
-    const conditions = this.#conditions(virtualServiceType, entry, stored.conditions);
+    const conditions = this.#latestConditions(virtualServiceType, entry, stored.conditions);
     const weights = hasAdvisedWeights(entry.object.spec)
       ? (this.#options.weightStatusOf(key) ?? 'unknown')
       : undefined;
     const status = virtualServiceStatus(decision, { conditions }, this.#now, {
       weights,
       metadata: entry.object.metadata,
-      sliceRejection: sliceRejection(key),
+      getSliceRejection: getSliceRejection(key),
       realServers: this.#options.kinds.realServers.store.byIndex('virtualService', key),
     });
     await this.#write(virtualServiceType, entry, { before: conditions, status, signal });
@@ -183,8 +185,8 @@ export class StatusReconciler {
     if (entry === undefined) return this.#forget(addressPoolType, name);
     if (decision?.uid !== entry.uid) return;
     const stored = readAddressPoolStatus(entry.object);
-    const conditions = this.#conditions(addressPoolType, entry, stored.conditions);
-    const status = addressPoolStatus(decision, { conditions }, this.#now, this.#options.isWithdrawn());
+    const conditions = this.#latestConditions(addressPoolType, entry, stored.conditions);
+    const status = addressPoolStatus(decision, { conditions }, this.#now, this.#options.isUninstalling());
     await this.#write(addressPoolType, entry, { before: conditions, status, signal });
   }
 
@@ -210,7 +212,7 @@ export class StatusReconciler {
   ): Promise<WorkResult> {
     const { name, namespace, uid, resourceVersion, generation } = object.metadata;
     if (uid === undefined || resourceVersion === undefined) return done;
-    const { conditions: stored } = readStatus(object);
+    const { conditions: stored } = readUnparsedStatus(object);
     const observed = typeof generation === 'number' ? { observedGeneration: generation } : {};
     const desired = given.map((desiredCondition) => ({ ...desiredCondition, ...observed }));
     const others = stored.filter(
@@ -233,7 +235,7 @@ export class StatusReconciler {
   /**
    * Returns the conditions that we last wrote if the store does not have that write yet, and otherwise the stored ones.
    */
-  #conditions(
+  #latestConditions(
     type: ResourceType,
     entry: StoreEntry<unknown>,
     stored: readonly Condition[],

@@ -46,7 +46,7 @@ export function recordTransitions(
  * The warnings that get no event, because they affect all VirtualServices at once, or come with the event of another
  * condition.
  */
-const withoutEvent: readonly Reason[] = ['DirectorAbsent', 'ConntrackFull', 'PortDown'];
+const warningsWithoutEvent: readonly Reason[] = ['DirectorAbsent', 'ConntrackFull', 'PortDown'];
 
 /**
  * Returns an event for each new warning, because `kubectl describe service` shows events but no conditions. Warnings
@@ -56,7 +56,10 @@ function describeNewWarnings(
   before: readonly Condition[],
   after: readonly Condition[],
 ): readonly TransitionEvent[] {
-  const skippedReasons = new Set([...withoutEvent, ...readWarnings(before).map(({ reason }) => reason)]);
+  const skippedReasons = new Set([
+    ...warningsWithoutEvent,
+    ...readWarnings(before).map(({ reason }) => reason),
+  ]);
   return readWarnings(after)
     .filter((warning) => !skippedReasons.has(warning.reason) && !isRealServerWarning(warning))
     .map(({ reason, message }) => ({ type: 'Warning', reason, action: 'Check', note: message }));
@@ -121,14 +124,14 @@ function isPartialFailure(reason: string): boolean {
 }
 
 /**
- * Whether a reason needs no event. DirectorAbsent and Uninstalled affect all VirtualServices at once, so the event is
- * recorded on the Directors instead.
+ * Whether a reason of the condition Programmed needs no event. DirectorAbsent and Uninstalled affect all
+ * VirtualServices at once, so the event is recorded on the Directors instead.
  */
 function needsNoEvent(reason: string): boolean {
-  return reasonsWithoutEvent.has(reason);
+  return programmedReasonsWithoutEvent.has(reason);
 }
 
-const reasonsWithoutEvent: ReadonlySet<string> = new Set([
+const programmedReasonsWithoutEvent: ReadonlySet<string> = new Set([
   'DirectorsPending',
   'NoAddress',
   'NoDirectors',

@@ -1,5 +1,5 @@
 /** The Ready condition of objects that remain after an uninstall, when no controller is left to update it. */
-export const uninstalled = {
+export const uninstalledCondition = {
   status: 'False',
   reason: 'Uninstalled',
   message:

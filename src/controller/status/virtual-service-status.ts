@@ -20,7 +20,7 @@ import { mergeConditions } from '../conditions.ts';
 import { describeReady, listWarnings, withoutRemedy } from './readiness.ts';
 import { faultsOfRealServer } from './server-faults.ts';
 import { endpointsNotStoredCondition, realServersAvailable } from './servers-available.ts';
-import { uninstalled } from './uninstalled.ts';
+import { uninstalledCondition } from './uninstalled.ts';
 import type { VirtualServiceDecision } from '../decide.ts';
 import { isUninstalling, type AbsentDirector } from '../directors/absent-directors.ts';
 import { describeUnservedClients } from '../directors/fleet-clients.ts';
@@ -34,7 +34,7 @@ export interface StatusContext {
   /** The state of load-based weights, or undefined if the VirtualService has none. */
   readonly weights?: WeightStatus | 'unknown' | undefined;
   /** Why the API server does not store endpoints of a RealServer. */
-  readonly sliceRejection?: string | undefined;
+  readonly getSliceRejection?: string | undefined;
   /**
    * The metadata of the VirtualService, for warnings about its annotations. A change of them causes no new decision.
    */
@@ -58,7 +58,7 @@ export function virtualServiceStatus(
   const observed = generation === undefined ? {} : { observedGeneration: generation };
   const current = stored.conditions.filter((condition) => condition.observedGeneration === generation);
   const desired = [
-    ...virtualServiceConditions(decision, context, sourceConditions(weights, current)),
+    ...virtualServiceConditions(decision, context, loadSourceConditions(weights, current)),
     ...weightConditions(weights, stored.conditions),
   ].map((condition) => ({ ...condition, ...observed }));
   const conditions = mergeConditions(stored.conditions, desired, now);
@@ -92,7 +92,7 @@ export function virtualServiceStatus(
 /** The conditions that follow from the decision, with `Ready` first. */
 export function virtualServiceConditions(
   decision: VirtualServiceDecision,
-  { sliceRejection, realServers = [], metadata }: StatusContext = {},
+  { getSliceRejection, realServers = [], metadata }: StatusContext = {},
   loadConditions: readonly DesiredCondition[] = [],
 ): readonly DesiredCondition[] {
   const faults = realServers
@@ -102,9 +102,9 @@ export function virtualServiceConditions(
     accepted(decision),
     addressAssigned(decision),
     programmed(decision),
-    sliceRejection === undefined
+    getSliceRejection === undefined
       ? realServersAvailable(decision, realServers.length === 0 ? undefined : faults)
-      : endpointsNotStoredCondition(sliceRejection),
+      : endpointsNotStoredCondition(getSliceRejection),
     // `unserved` is the directors' report of clients that arrive and are not served.
     ...(decision.unserved === undefined ? [] : [describeUnservedClients(decision.unserved)]),
     ...addressInUse(decision),
@@ -122,7 +122,7 @@ export function virtualServiceConditions(
  * The rejections that may end without a user, because the pool may come later in the same apply, or be created by the
  * controller from the Helm values.
  */
-const lacksPool: readonly Reason[] = ['PoolNotFound', 'NoDefaultPool', 'AddressNotInPool'];
+const missingPoolReasons: readonly Reason[] = ['PoolNotFound', 'NoDefaultPool', 'AddressNotInPool'];
 
 /** Whether only a user can solve the problem. */
 function needsUserAction({
@@ -131,7 +131,7 @@ function needsUserAction({
   programming: { verdict: state },
 }: VirtualServiceDecision): boolean {
   if (acceptance.kind !== 'accepted')
-    return acceptance.kind === 'refused' && !lacksPool.includes(acceptance.reason);
+    return acceptance.kind === 'refused' && !missingPoolReasons.includes(acceptance.reason);
   // Some rejections by directors end by themselves. A new BGP session or VRRP election takes some seconds, and another
   // program may hold the iptables lock for as long.
   return (
@@ -179,6 +179,7 @@ function addressInUse({ addressesInUse }: VirtualServiceDecision): readonly Desi
     ({ director, bound, ...report }) =>
       `Director ${director}: ${describeContestedVip({ ...report, isHeld: bound })}`,
   );
+  // `bound` means that the director holds the VIP although another host uses it too.
   const reason = addressesInUse.some(({ bound }) => bound) ? 'ClaimedByAnotherHost' : 'HeldByAnotherHost';
   return [{ type: 'AddressInUse', status: 'True', reason, message: messages.join(' ') }];
 }
@@ -207,7 +208,7 @@ function describeProgramming(state: ProgrammingState): Omit<DesiredCondition, 't
           'such a node, look at its pod in the namespace of the directors.',
       };
     case 'absent':
-      if (isUninstalling(state.directors)) return uninstalled;
+      if (isUninstalling(state.directors)) return uninstalledCondition;
       return { status: 'False', reason: 'DirectorAbsent', message: describeAbsent(state.directors) };
     case 'inMaintenance':
       return {
@@ -267,7 +268,7 @@ function weightConditions(
  * Returns the condition LoadSourcesAvailable. A new leader keeps a stored fault until it has queried the load sources
  * itself.
  */
-function sourceConditions(
+function loadSourceConditions(
   weights: StatusContext['weights'],
   stored: VirtualServiceStatus['conditions'],
 ): readonly DesiredCondition[] {

@@ -12,21 +12,21 @@ export interface AddressOwner {
   /** `foreign`: another program serves it. `refused`: it gets no VirtualService until its user corrects it. */
   readonly state: 'ours' | 'refused' | 'foreign';
   /** Whether a backup program has marked it as restored. */
-  readonly isRestored: boolean;
+  readonly isRestoredFromBackup: boolean;
   readonly ports: readonly { readonly protocol: string; readonly port: number }[];
   /** The addresses in its spec or in our annotation. */
-  readonly named: readonly IpAddress[];
+  readonly requestedIps: readonly IpAddress[];
   /** The addresses in its status, which clients know. */
-  readonly published: readonly IpAddress[];
+  readonly statusIps: readonly IpAddress[];
   /** The addresses that the controller has recorded on it, in this cluster or before a backup. */
-  readonly assigned: readonly IpAddress[];
+  readonly recordedIps: readonly IpAddress[];
   /**
-   * The addresses in the annotation of another load balancer, if `named` is empty. `key` is the name of that
-   * annotation.
+   * The addresses in the annotation of another load balancer, if its spec and our annotation request none. `key` is the
+   * name of that annotation.
    */
-  readonly hinted: { readonly key: string; readonly ips: readonly IpAddress[] } | undefined;
+  readonly foreignAddressAnnotation: { readonly key: string; readonly ips: readonly IpAddress[] } | undefined;
   /** The pool in the annotation of another load balancer, if ours is absent. */
-  readonly hintedPool: { readonly key: string; readonly value: string } | undefined;
+  readonly foreignPoolAnnotation: { readonly key: string; readonly value: string } | undefined;
   /**
    * The key with which owners ask to share a VIP, as with MetalLB's `allow-shared-ip`. It is from our annotation, or
    * else from that of another load balancer.

@@ -16,7 +16,7 @@ export interface StoredObject<R> {
   /** The object as stored, with its status. */
   readonly entry: StoreEntry<R>;
   /** The object without its status. It keeps its identity while the spec is unchanged. */
-  readonly specOnly: R;
+  readonly withoutStatus: R;
   /** The version in which this spec was first seen. */
   readonly specVersion: string;
 }
@@ -29,9 +29,9 @@ export interface ClusterContext {
   /** All directors that may have virtual addresses in their kernels. */
   readonly possibleHolders: readonly LiveDirector[];
   readonly namespaceLabels: NamespaceLabels;
-  /** The input of `plan` about the cluster's nodes and networks. */
+  /** What the planning of services (`plan`) must know about the cluster's nodes and networks. */
   readonly facts: DirectorFacts;
-  /** The view contains every change of VirtualServices up to this version; undefined: not known. */
+  /** The view contains every change of VirtualServices up to this resource version. Undefined if that is not known. */
   readonly version: string | undefined;
   /** VirtualServices that exist, but without any version that could be parsed. */
   readonly unreadableServices: ReadonlySet<ObjectKey>;
@@ -64,7 +64,7 @@ export interface ServiceObjects {
 }
 
 /** The keys of some VirtualServices, and some virtual addresses. */
-export interface ClusterPart {
+export interface ServicesAndAddresses {
   readonly services: Iterable<ObjectKey>;
   readonly addresses: Iterable<IpAddress>;
 }
@@ -73,14 +73,14 @@ export interface ClusterPart {
 export interface ClusterLookup {
   readonly context: ClusterContext;
   /** What has changed since the last lookup, apart from the context. */
-  readonly changed: ClusterPart & { readonly kinds?: ReadonlySet<string> };
-  everything(): ClusterPart;
+  readonly changed: ServicesAndAddresses & { readonly kinds?: ReadonlySet<string> };
+  everything(): ServicesAndAddresses;
   objectsOf(key: ObjectKey): ServiceObjects;
   /** Returns the stored spec of an address's VirtualAddress. */
-  recordOf(ip: IpAddress): VirtualAddressSpec | undefined;
+  virtualAddressOf(ip: IpAddress): VirtualAddressSpec | undefined;
 }
 
-/** Caches the stored objects of one kind, so that `specOnly` of each keeps its identity while its spec is unchanged. */
+/** Caches the stored objects of one kind, so that `withoutStatus` of each keeps its identity while its spec is unchanged. */
 export class StoredObjects<
   R extends { readonly metadata: { readonly generation?: number }; readonly status?: unknown },
 > {
@@ -100,10 +100,10 @@ export class StoredObjects<
       last?.entry.uid === entry.uid &&
       generation !== undefined &&
       last.entry.object.metadata.generation === generation;
-    const { status: _written, ...specOnly } = entry.object;
+    const { status: _written, ...withoutStatus } = entry.object;
     const updated = isSameSpec
       ? { ...last, entry }
-      : { entry, specOnly: specOnly as unknown as R, specVersion: entry.resourceVersion };
+      : { entry, withoutStatus: withoutStatus as unknown as R, specVersion: entry.resourceVersion };
     this.#last.set(entry.key, updated);
     return updated;
   }

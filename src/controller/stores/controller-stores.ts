@@ -128,13 +128,13 @@ export function watchControllerKinds(
   const kinds = {
     virtualServices: watchKind({
       ...baseOptions(virtualServiceType),
-      parse: unreadable.virtualServices.remember(ownKindParser('VirtualService')),
+      parse: unreadable.virtualServices.wrapParser(ownKindParser('VirtualService')),
       // For a VirtualService that was never parsed, the store gets a stand-in that keeps its addresses.
       substitute: substituteVirtualService,
     }),
     realServers: watchKind({
       ...baseOptions(realServerType),
-      parse: unreadable.realServers.remember(ownKindParser('RealServer')),
+      parse: unreadable.realServers.wrapParser(ownKindParser('RealServer')),
       indexes: realServerIndexes,
     }),
     realServerSlices: watchKind({
@@ -144,7 +144,7 @@ export function watchControllerKinds(
     }),
     addressPools: watchKind({
       ...baseOptions(addressPoolType),
-      parse: unreadable.addressPools.remember(ownKindParser('AddressPool')),
+      parse: unreadable.addressPools.wrapParser(ownKindParser('AddressPool')),
     }),
     virtualAddresses: watchKind({
       ...baseOptions(virtualAddressType),

@@ -114,11 +114,11 @@ export function selectorIndexKeys(namespace: string, selector: LabelSelector): r
   const [label] = Object.entries(selector.matchLabels ?? {}).toSorted(([a], [b]) => compareText(a, b));
   if (label !== undefined) return [labelIndexValue(namespace, ...label)];
   const choice = (selector.matchExpressions ?? []).find(({ operator }) => operator === 'In');
-  if (choice === undefined) return [anyPodOf(namespace)];
+  if (choice === undefined) return [anyPodIndexKey(namespace)];
   return [...new Set(choice.values)].map((value) => labelIndexValue(namespace, choice.key, value));
 }
 
 /** Returns the index key of selectors that require no specific label value. */
-export function anyPodOf(namespace: string): string {
+export function anyPodIndexKey(namespace: string): string {
   return `${namespace}/*`;
 }

@@ -4,9 +4,9 @@ import type { ResourceType, TrackedReads, TrackedStore } from '#kube';
 import type { ControllerKinds } from './controller-stores.ts';
 
 /** A watched kind whose store tracks reads. */
-export interface TrackedKind<T, I extends string = never> {
+export interface TrackedKind<T, IndexName extends string = never> {
   readonly type: ResourceType;
-  readonly store: TrackedStore<T, I>;
+  readonly store: TrackedStore<T, IndexName>;
   /** Whether the API server lacks the kind, because its CRD is not installed. */
   readonly isAbsent: boolean;
   /**
@@ -16,9 +16,13 @@ export interface TrackedKind<T, I extends string = never> {
   readonly isListed: boolean;
 }
 
-type Tracked<Kind> = Kind extends WatchedKind<infer T, infer I> ? TrackedKind<T, I> : undefined;
+type Tracked<Kind> =
+  Kind extends WatchedKind<infer T, infer IndexName> ? TrackedKind<T, IndexName> : undefined;
 
-/** The kinds as a reconciler gets them: whatever it reads enqueues it again when that changes. */
+/**
+ * The kinds as a reconciler gets them. Its reads are tracked: when an object that it has read changes, the reconcile is
+ * enqueued again.
+ */
 export type TrackedKinds = { readonly [Name in keyof ControllerKinds]: Tracked<ControllerKinds[Name]> };
 
 export function trackKinds(kinds: ControllerKinds, reads: TrackedReads): TrackedKinds {
@@ -45,7 +49,7 @@ export function trackKinds(kinds: ControllerKinds, reads: TrackedReads): Tracked
  * Returns an AddressPool without its status, which changes with every Service. A reconcile that reads only this part is
  * not woken by those changes.
  */
-export function poolOutline({ metadata: { name }, spec }: AddressPoolResource) {
+export function poolWithoutStatus({ metadata: { name }, spec }: AddressPoolResource) {
   return { name, spec };
 }
 
@@ -54,6 +58,6 @@ export function poolOutline({ metadata: { name }, spec }: AddressPoolResource) {
  * only whether any of them serves. `followsService` means that Kubernetes manages the slice from the Service's
  * selector.
  */
-export function sliceOutline({ addressType, ports, followsService, endpoints }: EndpointSliceRecord) {
+export function endpointSliceSummary({ addressType, ports, followsService, endpoints }: EndpointSliceRecord) {
   return { addressType, ports, followsService, isServing: endpoints.some(canGetClients) };
 }

@@ -10,7 +10,7 @@ export class UnreadableObjects {
   readonly #objects = new Map<ObjectKey, KubeObject>();
 
   /** Wraps the parser, and stores the objects that it rejects. */
-  remember<T>(parse: (object: KubeObject) => T): (object: KubeObject) => T {
+  wrapParser<T>(parse: (object: KubeObject) => T): (object: KubeObject) => T {
     return (object) => {
       const key = objectKey(object.metadata);
       try {
@@ -36,19 +36,20 @@ export class UnreadableObjects {
  * Reads the status of an object that cannot be parsed. Our own controller wrote the status, so it can be read even if
  * the rest of the object cannot.
  */
-export function readStatus({ status }: KubeObject) {
+export function readUnparsedStatus({ status }: KubeObject) {
   return readVirtualServiceStatus(
     status === undefined ? {} : { status: status as NonNullable<VirtualServiceResource['status']> },
   );
 }
 
 /**
- * Builds a stand-in for a VirtualService that this process could never parse. It requests the addresses and ports in
- * the status and has all other readable fields, so the addresses and the slices' ports and families are kept. Directors
- * never see it: they serve their own last good version. Returns undefined if the status has no address.
+ * Builds a stand-in for a VirtualService that this process could never parse. The stand-in requests the addresses and
+ * ports that the status lists, and has all other readable fields. So the service keeps its addresses, and its slices
+ * keep their ports and families. Directors never see the stand-in: they serve their own last good version. Returns
+ * undefined if the status has no address or no port.
  */
 export function substituteVirtualService(object: KubeObject): VirtualServiceResource | undefined {
-  const { addresses, ports } = readStatus(object);
+  const { addresses, ports } = readUnparsedStatus(object);
   if (addresses.length === 0 || ports.length === 0) return undefined;
   const assigned = { addresses: addresses.map(({ ip }) => ({ ip })), ports };
   let otherFields = Object.entries(isRecord(object['spec']) ? object['spec'] : {});

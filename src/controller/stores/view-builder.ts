@@ -15,7 +15,7 @@ import {
   StoredObjects,
   type ClusterContext,
   type ClusterLookup,
-  type ClusterPart,
+  type ServicesAndAddresses,
   type ServiceObjects,
 } from './cluster-view.ts';
 import { realServerIndexes, realServerSliceIndexes } from './indexes.ts';
@@ -40,7 +40,7 @@ export type Urgency = 'soon' | 'later';
  * Supplies the input of the controller's decisions (`decide`), which is called the view. It follows the stores, notes
  * what has changed, and finds the objects of each VirtualService.
  */
-export class ViewBuilder {
+export class ClusterViewBuilder {
   readonly #kinds: ControllerKinds;
   readonly #apiServerAddresses: readonly IpAddress[];
   readonly #storedVirtualServices = new StoredObjects<VirtualServiceResource>();
@@ -74,7 +74,7 @@ export class ViewBuilder {
           if (change.kind === 'listed' && !this.#isFirstList(name)) return;
           const urgency = urgencyOf(name, change);
           if (urgency === undefined) return;
-          this.#note(name, change);
+          this.#recordChange(name, change);
           onChange(urgency);
         });
       }),
@@ -96,15 +96,15 @@ export class ViewBuilder {
       changed,
       everything: () => this.#everything(),
       objectsOf: (key) => this.#objectsOf(key),
-      recordOf: (ip) => this.#kinds.virtualAddresses.store.get(virtualAddressName(ip))?.spec,
+      virtualAddressOf: (ip) => this.#kinds.virtualAddresses.store.get(virtualAddressName(ip))?.spec,
     };
   }
 
-  #note(name: ViewedKind, change: StoreChange<unknown>): void {
+  #recordChange(name: ViewedKind, change: StoreChange<unknown>): void {
     const { kinds, services, addresses } = this.#changed;
     kinds.add(name);
     if (change.kind === 'listed') return;
-    if (name === 'virtualAddresses') for (const ip of addressesNamed([change.key])) addresses.add(ip);
+    if (name === 'virtualAddresses') for (const ip of addressesOfRecordNames([change.key])) addresses.add(ip);
     if (name === 'virtualServices') {
       services.add(change.key);
       if (change.kind === 'removed') this.#storedVirtualServices.forget(change.key);
@@ -120,7 +120,7 @@ export class ViewBuilder {
     }
   }
 
-  #everything(): ClusterPart {
+  #everything(): ServicesAndAddresses {
     const { virtualServices, realServers, realServerSlices, virtualAddresses } = this.#kinds;
     return {
       services: [
@@ -129,7 +129,7 @@ export class ViewBuilder {
         ...[...realServerSlices.store.values()].flatMap(realServerSliceIndexes.virtualService),
         ...this.#owners.keys(),
       ],
-      addresses: addressesNamed([...virtualAddresses.store.keys()]),
+      addresses: addressesOfRecordNames([...virtualAddresses.store.keys()]),
     };
   }
 
@@ -138,10 +138,10 @@ export class ViewBuilder {
     const entry = virtualServices.store.entry(key);
     return {
       virtualService: entry && this.#storedVirtualServices.update(entry),
-      realServers: entriesNaming(key, realServers.store).map((serverEntry) =>
+      realServers: entriesOfVirtualService(key, realServers.store).map((serverEntry) =>
         this.#storedRealServers.update(serverEntry),
       ),
-      slices: entriesNaming(key, realServerSlices.store),
+      slices: entriesOfVirtualService(key, realServerSlices.store),
       owner: this.#owners.get(key),
     };
   }
@@ -150,28 +150,30 @@ export class ViewBuilder {
     const kinds = this.#kinds;
     const last = this.#context;
     // Returns a field of the last context, unless one of the kinds that it is made from has changed.
-    const keep = <Key extends keyof ClusterContext>(
+    const reuseOrMake = <Key extends keyof ClusterContext>(
       key: Key,
       names: readonly ViewedKind[],
       make: () => ClusterContext[Key],
     ): ClusterContext[Key] =>
       last === undefined || names.some((name) => changed.has(name)) ? make() : last[key];
     return {
-      addressPools: keep('addressPools', ['addressPools'], () =>
+      addressPools: reuseOrMake('addressPools', ['addressPools'], () =>
         this.#storedAddressPools.replaceAll(entriesOf(kinds.addressPools)),
       ),
-      directors: keep('directors', ['directors', 'nodes'], () =>
+      directors: reuseOrMake('directors', ['directors', 'nodes'], () =>
         liveDirectors(kinds.directors.store.values(), kinds.nodes.store),
       ),
-      possibleHolders: keep('possibleHolders', ['directors', 'nodes'], () =>
+      possibleHolders: reuseOrMake('possibleHolders', ['directors', 'nodes'], () =>
         listPossibleVipHolders(kinds.directors.store.values(), kinds.nodes.store),
       ),
-      namespaceLabels: keep(
+      namespaceLabels: reuseOrMake(
         'namespaceLabels',
         ['namespaces'],
         () => new Map([...kinds.namespaces.store.values()].map(({ name, labels }) => [name, labels])),
       ),
-      facts: keep('facts', ['nodes', 'serviceCidrs', 'apiServerSlices'], () => this.#facts(last?.facts)),
+      facts: reuseOrMake('facts', ['nodes', 'serviceCidrs', 'apiServerSlices'], () =>
+        this.#facts(last?.facts),
+      ),
       version: kinds.virtualServices.store.observedVersion,
       unreadableServices: new Set(unreadableKeys(kinds.virtualServices)),
       lacksAddressPools: unreadableKeys(kinds.addressPools).length > 0,
@@ -259,7 +261,7 @@ function unreadableKeys<T>({ store }: WatchedKind<T>): readonly ObjectKey[] {
   return [...store.malformed.keys()].filter((key) => store.entry(key) === undefined);
 }
 
-function entriesOf<T, I extends string>({ store }: WatchedKind<T, I>) {
+function entriesOf<T, IndexName extends string>({ store }: WatchedKind<T, IndexName>) {
   return [...store.keys()].flatMap((key) => store.entry(key) ?? []);
 }
 
@@ -267,7 +269,7 @@ function entriesOf<T, I extends string>({ store }: WatchedKind<T, I>) {
  * Returns the RealServers or slices that name a VirtualService. They are sorted by key, because the order of an index
  * changes with every write.
  */
-function entriesNaming<T extends RealServerResource | RealServerSliceResource>(
+function entriesOfVirtualService<T extends RealServerResource | RealServerSliceResource>(
   virtualService: ObjectKey,
   store: ReadableStore<T, 'virtualService'>,
 ): readonly StoreEntry<T>[] {
@@ -275,6 +277,6 @@ function entriesNaming<T extends RealServerResource | RealServerSliceResource>(
   return keys.toSorted().flatMap((key) => store.entry(key) ?? []);
 }
 
-function addressesNamed(names: readonly string[]): readonly IpAddress[] {
+function addressesOfRecordNames(names: readonly string[]): readonly IpAddress[] {
   return names.flatMap((name) => addressOfName(name) ?? []);
 }

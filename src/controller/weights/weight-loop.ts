@@ -61,9 +61,9 @@ export interface WeightLoopOptions {
   readonly timers: Timers;
   readonly logger: Logger;
   /** Called when a weight of the RealServer has to be written. */
-  readonly onRealServer: (key: ObjectKey) => void;
+  readonly onWeightsChanged: (key: ObjectKey) => void;
   /** Called when the condition WeightsFromLoad of the VirtualService has changed. */
-  readonly onVirtualService: (key: ObjectKey) => void;
+  readonly onStatusChanged: (key: ObjectKey) => void;
   readonly metrics?: ControllerMetrics | undefined;
 }
 
@@ -78,8 +78,8 @@ export interface WeightsOfRealServer {
 /** The polling interval for directors. The kernel updates its counters every two seconds. */
 const intervalMs = 1000;
 /**
- * For this time, a new weight pool (the servers of one VirtualService) does not report that its weights are not from
- * load, because a new leader has to collect data first.
+ * A weight pool is the servers of one VirtualService. For this time, a new pool does not report that its weights are
+ * not computed from load, because a new leader has to collect data first.
  */
 const firstReportDelayMs = 60_000;
 /** The reasons for the endpoints' weights change often, so the status of a RealServer gets them at most this often. */
@@ -134,7 +134,7 @@ export class WeightLoop {
     { readonly reasons: string; readonly atMs: number | undefined }
   >();
   /** The weight pools that contain each server address. Undefined after a change, until the next counters need it. */
-  #index: PoolsByAddress | undefined;
+  #poolsByAddress: PoolsByAddress | undefined;
   #cancel: () => void = () => {};
   #isStopped = false;
 
@@ -215,7 +215,7 @@ export class WeightLoop {
   }
 
   /** Whether the endpoints of a RealServer get load-based weights. */
-  isWeighed(realServerKey: ObjectKey): boolean {
+  hasLoadBasedWeights(realServerKey: ObjectKey): boolean {
     return this.#poolByRealServer.has(realServerKey);
   }
 
@@ -229,7 +229,7 @@ export class WeightLoop {
   #setServers(pool: WeightPool, key: ObjectKey, servers: readonly PoolServer[]): void {
     if (servers.length === 0) this.#poolByRealServer.delete(key);
     else this.#poolByRealServer.set(key, pool);
-    if (pool.setServers(key, servers)) this.#index = undefined;
+    if (pool.setServers(key, servers)) this.#poolsByAddress = undefined;
   }
 
   #schedule(): void {
@@ -241,7 +241,7 @@ export class WeightLoop {
   }
 
   #runRound(): void {
-    const { kinds, clock, onRealServer, onVirtualService } = this.#options;
+    const { kinds, clock, onWeightsChanged, onStatusChanged } = this.#options;
     const nowMs = clock.wallMs();
     for (const key of this.#pools.keys()) this.#poolOf(key);
     const pools = [...this.#pools.values()];
@@ -252,9 +252,9 @@ export class WeightLoop {
     for (const pool of pools) {
       if (usesConnectionCounts(pool.spec.weightPolicy)) pool.setCountersFailure(countersFailure);
       this.#tick(pool, nowMs);
-      for (const key of pool.changedRealServers()) onRealServer(key);
-      for (const key of pool.realServerKeys) if (this.#hasNewReasons(pool, key)) onRealServer(key);
-      if (this.#publish(pool, nowMs)) onVirtualService(pool.key);
+      for (const key of pool.changedRealServers()) onWeightsChanged(key);
+      for (const key of pool.realServerKeys) if (this.#hasNewReasons(pool, key)) onWeightsChanged(key);
+      if (this.#publish(pool, nowMs)) onStatusChanged(pool.key);
     }
   }
 
@@ -276,11 +276,11 @@ export class WeightLoop {
 
   /** @returns whether the condition has to be written */
   #publish(pool: WeightPool, nowMs: number): boolean {
-    const basis = this.#basisWithDirectors(pool);
+    const basis = this.#basisWithPollFailure(pool);
     if (basis === undefined) return false;
     const status = { ...basis, fault: pool.fault, awaitsSources: pool.awaitsSources(nowMs) };
     const last = this.#published.get(pool.key);
-    const isSameReason = last !== undefined && withoutMessages(last.status) === withoutMessages(status);
+    const isSameReason = last !== undefined && keyWithoutMessages(last.status) === keyWithoutMessages(status);
     if (isSameReason && (isEqualJson(last.status, status) || nowMs - last.atMs < messageIntervalMs))
       return false;
     if (last === undefined && !status.isFromLoad && nowMs - pool.createdMs < firstReportDelayMs) return false;
@@ -292,7 +292,7 @@ export class WeightLoop {
    * Returns whether and why a pool's weights follow the load. If no director reports connections, the message gets the
    * cause.
    */
-  #basisWithDirectors({ basis, spec }: WeightPool): WeightBasis | undefined {
+  #basisWithPollFailure({ basis, spec }: WeightPool): WeightBasis | undefined {
     if (basis === undefined || basis.isFromLoad || !usesConnectionCounts(spec.weightPolicy)) return basis;
     const { directors, failures } = this.#poller;
     if (failures.size < directors.length) return basis;
@@ -300,8 +300,8 @@ export class WeightLoop {
   }
 
   #observeCounters(report: CountersReport): void {
-    this.#index ??= indexPools(this.#pools.values());
-    for (const [pool, readings] of toConnectionReadings(report, this.#index))
+    this.#poolsByAddress ??= indexPools(this.#pools.values());
+    for (const [pool, readings] of toConnectionReadings(report, this.#poolsByAddress))
       pool.observeConnections(readings);
     if (report.document.reports.length === 0) return;
     for (const pool of this.#pools.values()) pool.observeMetrics(reportedSamples(report, pool));
@@ -318,19 +318,19 @@ export class WeightLoop {
     if (existing?.fitsSpec(virtualService.spec) === true) return existing;
     const pool = new WeightPool(key, virtualService.spec, this.#options.clock.wallMs());
     this.#pools.set(key, pool);
-    this.#index = undefined;
-    this.#fill(pool);
+    this.#poolsByAddress = undefined;
+    this.#seedFromSlices(pool);
     return pool;
   }
 
   #removePool(key: ObjectKey): void {
     this.#pools.delete(key);
     this.#published.delete(key);
-    this.#index = undefined;
+    this.#poolsByAddress = undefined;
   }
 
   /** Seeds a pool from the slices until each RealServer is reconciled, so that no server counts as new. */
-  #fill(pool: WeightPool): void {
+  #seedFromSlices(pool: WeightPool): void {
     const { realServers, realServerSlices } = this.#options.kinds;
     const lists = new Map<ObjectKey, readonly PoolServer[]>();
     for (const realServer of realServers.store.byIndex('virtualService', pool.key)) {
@@ -414,7 +414,7 @@ function describeCountersFailure({ directors, failures }: DirectorPoller): strin
   return first && `The controller must reach the directors: ${failures.get(first)}`;
 }
 
-function withoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightStatus): string {
+function keyWithoutMessages({ isFromLoad, reason, fault, awaitsSources }: WeightStatus): string {
   return [isFromLoad, reason, fault?.reason, awaitsSources].join();
 }
 

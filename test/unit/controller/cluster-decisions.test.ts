@@ -195,22 +195,23 @@ const owner = fc
     key,
     state: fc.constantFrom<AddressOwner['state']>('ours', 'ours', 'refused', 'foreign'),
     port: fc.constantFrom(80, 443),
-    named: someIps,
-    published: someIps,
-    assigned: someIps,
-    hinted: someIps,
-    isRestored: rarely,
+    requestedIps: someIps,
+    statusIps: someIps,
+    recordedIps: someIps,
+    foreignAddressAnnotation: someIps,
+    isRestoredFromBackup: rarely,
     isSharing: rarely,
   })
-  .map(({ port, hinted, isSharing, ...rest }): AddressOwner => ({
+  .map(({ port, foreignAddressAnnotation: hinted, isSharing, ...rest }): AddressOwner => ({
     ...rest,
     kind: 'Service',
     namespace: namespaceOf(rest.key),
     name: nameOf(rest.key),
     createdAt: '2026-01-01T00:00:00Z',
     ports: [{ protocol: 'TCP', port }],
-    hinted: hinted.length === 0 ? undefined : { key: 'metallb.io/loadBalancerIPs', ips: hinted },
-    hintedPool: undefined,
+    foreignAddressAnnotation:
+      hinted.length === 0 ? undefined : { key: 'metallb.io/loadBalancerIPs', ips: hinted },
+    foreignPoolAnnotation: undefined,
     sharingKey: isSharing ? 'k' : undefined,
   }));
 

@@ -104,7 +104,7 @@ export interface StartOptions {
   /** Whether it serves Services without a class, too. @default false */
   readonly servesWithoutClass?: boolean;
   readonly directorNodes?: NodeSelector | undefined;
-  readonly chartObjects?: string;
+  readonly chartConfigMapName?: string;
   readonly defaultScheduler?: string;
   /** Whether switches are in the namespace of the lease. @default false */
   readonly hasSwitches?: boolean;
@@ -187,7 +187,7 @@ export class ClusterRig {
         lease,
         servesWithoutClass: options.servesWithoutClass,
         directorNodes: options.directorNodes,
-        chartObjects: options.chartObjects,
+        chartConfigMapName: options.chartConfigMapName,
         defaultScheduler: options.defaultScheduler,
         hasSwitches: options.hasSwitches,
         hasIngresses: options.hasIngresses,

@@ -9,7 +9,7 @@ import type { AddressOwner, AddressOwners } from '../../../src/controller/stores
 import type { ClusterView, StoredObject } from '../../../src/controller/stores/cluster-view.ts';
 import type { ControllerKinds } from '../../../src/controller/stores/controller-stores.ts';
 import { realServerIndexes, realServerSliceIndexes } from '../../../src/controller/stores/indexes.ts';
-import { ViewBuilder } from '../../../src/controller/stores/view-builder.ts';
+import { ClusterViewBuilder } from '../../../src/controller/stores/view-builder.ts';
 import { Store, type StoreEntry, type StoreOptions } from '#kube';
 
 /** What a view does not have. */
@@ -41,7 +41,7 @@ export class IncrementalLeader {
     apiServerSlices: kindOf(),
   };
   readonly #decisions: ClusterDecisions;
-  readonly #builder: ViewBuilder;
+  readonly #builder: ClusterViewBuilder;
   #owners: ReadonlyMap<string, AddressOwner> = new Map();
   #onOwner: Parameters<AddressOwners['follow']>[0] = () => {};
   #version = 0;
@@ -53,7 +53,7 @@ export class IncrementalLeader {
       return () => {};
     };
     const kinds = this.#kinds as unknown as ControllerKinds;
-    this.#builder = new ViewBuilder(
+    this.#builder = new ClusterViewBuilder(
       { kinds, addressOwners: { list: () => [], follow }, apiServerAddresses: [] },
       () => {},
     );
@@ -71,8 +71,8 @@ export class IncrementalLeader {
       surroundings.absent,
     );
     this.scope = services;
-    const { virtualServices, realServers, addressPools, records, isBehind } = this.#decisions;
-    if (isBehind)
+    const { virtualServices, realServers, addressPools, records, hasOutdatedServices } = this.#decisions;
+    if (hasOutdatedServices)
       for (const key of services) assert.deepEqual(virtualServices.get(key), whole.virtualServices.get(key));
     else assert.deepEqual(virtualServices, whole.virtualServices);
     assert.deepEqual(realServers, whole.realServers);

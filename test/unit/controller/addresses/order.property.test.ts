@@ -45,7 +45,7 @@ function outcome(all: readonly Wish[], steps: readonly { index: number; decides:
     const desired = translateService(service);
     assert.equal(desired.kind, 'served');
     history.nowMs += 1000;
-    history.service(service.name, desired.objects[0]?.written, service.namespace);
+    history.service(service.name, desired.objects[0]?.specWithoutDefaults, service.namespace);
     if (decides) history.write(history.decide());
   }
   history.settle({ directors: ['a'] });

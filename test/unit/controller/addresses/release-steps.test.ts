@@ -14,7 +14,7 @@ const released = { ...holding, releasedAt: formatTime(0), releasedVersion: '7' }
 const recordsOf = (...holders) => ({ [vip]: { pool: 'public', holders } });
 
 const pool = (poolName: string, keepReleasedSeconds: number) => ({
-  specOnly: { metadata: { name: poolName }, spec: { keepReleasedSeconds } },
+  withoutStatus: { metadata: { name: poolName }, spec: { keepReleasedSeconds } },
 });
 const director = (more = {}) => ({
   possibleHolders: [

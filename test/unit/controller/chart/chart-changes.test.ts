@@ -81,7 +81,7 @@ it('takes over the fields of Flux, which cannot remove an address that the contr
   const managedFields = [entry('helm', { 'v:old': {} }), entry('helm-controller', { 'v:new': {} }), byHand];
   const stored = { ...a, metadata: { ...a.metadata, resourceVersion: '7', managedFields } };
   const { applies } = planChartChanges({ ...empty, byHelm: [a] }, [stored]);
-  assert.deepEqual(applies[0]?.preparation, {
+  assert.deepEqual(applies[0]?.preliminaryPatch, {
     metadata: { resourceVersion: '7', managedFields: [entry('helm', { 'v:old': {}, 'v:new': {} }), byHand] },
   });
 });
@@ -138,8 +138,8 @@ it('a default pool in use is demoted only in the version that was read', () => {
     metadata: { name: '192.0.2.1' },
     spec: { ip: '192.0.2.1', pool: 'a', holders: [{ namespace: 'shop', name: 'web' }] },
   };
-  const [{ demotion }] = planChartChanges(empty, [stored], [record]).handovers;
-  assert.partialDeepStrictEqual(demotion.object, {
+  const [{ unsetDefault }] = planChartChanges(empty, [stored], [record]).handovers;
+  assert.partialDeepStrictEqual(unsetDefault.object, {
     metadata: { resourceVersion: '7' },
     spec: { default: false },
   });

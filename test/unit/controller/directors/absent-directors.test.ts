@@ -268,7 +268,7 @@ describe('with a dead director', () => {
   ] as const;
   const question = {
     object: 'VirtualService default/web',
-    needed: { virtualServices: '5' },
+    neededVersions: { virtualServices: '5' },
     wasProgrammed: true,
   };
 

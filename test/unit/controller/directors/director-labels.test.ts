@@ -4,12 +4,12 @@ import { directorLabel } from '#cluster';
 import {
   labelChanges,
   parseNodeSelector,
-  selectedLabel,
+  bySelectorLabel,
 } from '../../../../src/controller/directors/director-labels.ts';
 
 describe('the director labels of a node', () => {
-  const added = { [directorLabel]: '', [selectedLabel]: '' };
-  const removed = { [directorLabel]: null, [selectedLabel]: null };
+  const added = { [directorLabel]: '', [bySelectorLabel]: '' };
+  const removed = { [directorLabel]: null, [bySelectorLabel]: null };
   const table: [selector: string, labels: Record<string, string>, changes: object | undefined][] = [
     ['role', { role: '' }, added],
     ['role=edge', { role: 'edge' }, added],
@@ -24,7 +24,7 @@ describe('the director labels of a node', () => {
     // A user has set the label, or has removed it.
     ['role', { [directorLabel]: '' }, undefined],
     ['role', { role: '', [directorLabel]: '' }, undefined],
-    ['role', { role: '', [selectedLabel]: '' }, added],
+    ['role', { role: '', [bySelectorLabel]: '' }, added],
   ];
   for (const [text, labels, changes] of table) {
     it(`with "${text}" and ${JSON.stringify(labels)}`, () =>
@@ -32,7 +32,7 @@ describe('the director labels of a node', () => {
   }
 
   it('need a valid selector that does not name them', () => {
-    for (const text of ['', 'a,', '!a=b', 'a in (b)', '=b', `!${directorLabel}`, selectedLabel])
+    for (const text of ['', 'a,', '!a=b', 'a in (b)', '=b', `!${directorLabel}`, bySelectorLabel])
       assert.equal(parseNodeSelector(text), undefined, text);
   });
 });

@@ -74,19 +74,19 @@ describe('health, as the directors of a cluster see it', () => {
   });
 
   it('counts the directors that see a RealServer whole', () => {
-    assert.deepEqual(fleet.realServerOf('shop/pods'), { failing: 3, failingOn: ['a', 'b'], checks: [] });
-    const status = (health: ReturnType<FleetHealth['realServerOf']>, spec: object, directors = 3) =>
+    assert.deepEqual(fleet.healthOf('shop/pods'), { failing: 3, failingOn: ['a', 'b'], checks: [] });
+    const status = (health: ReturnType<FleetHealth['healthOf']>, spec: object, directorCount = 3) =>
       computeRealServerStatus({
         realServer: realServer({ addresses: ['10.0.0.1'] }),
         virtualService: virtualService(spec),
-        resolution: { endpoints: [], refused: [], absence: undefined },
+        resolution: { endpoints: [], refused: [], whyEmpty: undefined },
         rejections: [],
         health,
-        directors,
+        directorCount,
         now,
       });
     const checked = { healthCheck: { tcp: {} } };
-    const failing = status(fleet.realServerOf('shop/pods'), checked);
+    const failing = status(fleet.healthOf('shop/pods'), checked);
     assert.deepEqual([failing.directorsHealthy, failing.counts?.failing], ['1/3', 3]);
     const healthy = (of: ReturnType<typeof status>) =>
       of.conditions.find(({ type }) => type === 'Healthy')?.status;

@@ -78,19 +78,25 @@ describe('directors', () => {
   it('are asked to serve only where the node is to be a director', () => {
     const fleet = new DirectorFleet(live);
     const question = { object: 'VirtualService shop/web', wasProgrammed: false };
-    const needed = { virtualServices: '99' };
-    assert.deepEqual(fleet.programmingOf({ ...question, needed }), {
+    const neededVersions = { virtualServices: '99' };
+    assert.deepEqual(fleet.programmingOf({ ...question, neededVersions }), {
       directors: 1,
       programmed: 1,
       inMaintenance: [],
       verdict: { kind: 'programmed' },
     });
-    assert.deepEqual(fleet.programmingOf({ ...question, needed: { virtualServices: '100' } }).verdict, {
-      kind: 'pending',
-      directors: ['serves'],
-    });
+    assert.deepEqual(
+      fleet.programmingOf({ ...question, neededVersions: { virtualServices: '100' } }).verdict,
+      {
+        kind: 'pending',
+        directors: ['serves'],
+      },
+    );
     const other = liveDirectors([director('left', { nodeName: 'left', ...through })], nodes);
-    assert.equal(new DirectorFleet(other).programmingOf({ ...question, needed }).verdict.kind, 'noDirectors');
+    assert.equal(
+      new DirectorFleet(other).programmingOf({ ...question, neededVersions }).verdict.kind,
+      'noDirectors',
+    );
   });
 
   it('are waited for only where they take clients', () => {
@@ -102,14 +108,14 @@ describe('directors', () => {
     const away = director('a', { nodeName: 'a', ...through, maintenance, refused });
     const there = director('b', { nodeName: 'b', programmedThrough: { virtualServices: '100' } });
     const question = { object: 'VirtualService shop/web', wasProgrammed: false };
-    const needed = { virtualServices: '100' };
-    assert.deepEqual(fleetOf(away, there).programmingOf({ ...question, needed }), {
+    const neededVersions = { virtualServices: '100' };
+    assert.deepEqual(fleetOf(away, there).programmingOf({ ...question, neededVersions }), {
       directors: 1,
       programmed: 1,
       inMaintenance: ['a'],
       verdict: { kind: 'programmed' },
     });
-    assert.deepEqual(fleetOf(away).programmingOf({ ...question, needed }), {
+    assert.deepEqual(fleetOf(away).programmingOf({ ...question, neededVersions }), {
       directors: 0,
       programmed: 0,
       inMaintenance: ['a'],
@@ -131,7 +137,7 @@ describe('directors', () => {
       const { programmed, verdict } = fleet.programmingOf({
         object,
         wasProgrammed: true,
-        needed: { virtualServices: '99' },
+        neededVersions: { virtualServices: '99' },
       });
       return [programmed, verdict.kind];
     };
@@ -153,7 +159,7 @@ describe('directors', () => {
       const { verdict } = new DirectorFleet(liveDirectors(both, nodes)).programmingOf({
         object: 'VirtualService shop/web',
         wasProgrammed: true,
-        needed: { virtualServices: '99' },
+        neededVersions: { virtualServices: '99' },
         addresses: [{ ip, pool }],
       });
       return verdict.kind === 'refused' ? verdict.reason : verdict.kind;

@@ -6,7 +6,7 @@ import { combineServiceReports } from '../../../../src/controller/directors/serv
 it('a service is held by a master only if each of its VIPs is', () => {
   const director = { name: 'a', roles: new Map([['192.0.2.1', 'Master']]) };
   const [shared, routed] = [{ ip: '192.0.2.1' }, { ip: '203.0.113.1', pool: 'far' }];
-  const isHeld = (...addresses) => findClientPaths([director], addresses, new Set(['far'])).isHeld;
+  const isHeld = (...addresses) => findClientPaths([director], addresses, new Set(['far'])).isHeldByMaster;
   assert.deepEqual([isHeld(shared), isHeld(shared, routed)], [true, false]);
 });
 

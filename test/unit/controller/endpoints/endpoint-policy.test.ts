@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import type { AddressPoolResource } from '#api';
 import { parseCidr, parseIpAddress } from '#base';
 import { createServerPolicy } from '#plan';
-import { portRanges } from '../../../../src/controller/endpoints/endpoint-policy.ts';
+import { listServerPortRanges } from '../../../../src/controller/endpoints/endpoint-policy.ts';
 import type { SlicePort } from '../../../../src/controller/endpoints/join-slice-ports.ts';
 import { addressPoolObject } from '../../../support/objects.ts';
 import { toParsed } from '../../../support/parsed.ts';
@@ -77,7 +77,7 @@ describe('who may receive traffic', () => {
         address: parseIpAddress(address),
         isPod,
         namespace,
-        ports: portRanges(
+        ports: listServerPortRanges(
           ports,
           virtualService(virtualPorts === undefined ? {} : { ports: virtualPorts, portGrouping: 'Together' })
             .spec.ports,

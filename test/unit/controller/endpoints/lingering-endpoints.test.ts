@@ -7,7 +7,7 @@ const address = '10.244.1.5';
 const ports = [80, 81].map((port) => ({ name: `p${port}`, port }));
 const endpoint = { address, podUID: 'pod', phase: 'Serving' };
 const runningPod = { uid: 'pod', phase: 'Running', ips: [address], isReady: true };
-const lacksPort = { absence: { reason: 'ServicePortNotFound' } };
+const lacksPort = { whyEmpty: { reason: 'ServicePortNotFound' } };
 
 /** The slices have `endpoint` with both ports. */
 const inputOf = ({
@@ -24,7 +24,7 @@ const inputOf = ({
   stored: [{ resource: { spec: { ports, endpoints: [stored] } } }],
 });
 const add = (facts, found = []) =>
-  new LingeringEndpoints({ monotonicMs: () => 0 }).add(found, inputOf(facts));
+  new LingeringEndpoints({ monotonicMs: () => 0 }).addLingering(found, inputOf(facts));
 
 describe('while the ports of a Service and a VirtualService disagree, an endpoint', () => {
   const refusedFor = (reason: string) => ({ resolution: { refused: [{ address, reason }] } });
@@ -73,11 +73,11 @@ describe('while the ports of a Service and a VirtualService disagree, an endpoin
     const lingering = new LingeringEndpoints({ monotonicMs: () => nowMs });
     const countAt = (atMs: number) => (
       (nowMs = atMs),
-      lingering.add([], inputOf({ resolution: lacksPort })).length
+      lingering.addLingering([], inputOf({ resolution: lacksPort })).length
     );
     assert.deepEqual([1000, 5999, 6000, 7000].map(countAt), [1, 1, 0, 0]);
     assert.equal(lingering.isWaiting, true);
-    lingering.add([], inputOf({}));
+    lingering.addLingering([], inputOf({}));
     assert.equal(lingering.isWaiting, false);
   });
 });

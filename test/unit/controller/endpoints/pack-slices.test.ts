@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import {
   packSlices,
-  type Packable,
+  type PackableEndpoint,
   type Packing,
   type StoredSliceMembers,
 } from '../../../../src/controller/endpoints/pack-slices.ts';
@@ -12,7 +12,7 @@ const nameOf = (number: number): string => `s${number}`;
 const max = 10;
 const runs = { numRuns: 500 };
 
-function endpoint(address: string | number, portsKey = ''): Packable {
+function endpoint(address: string | number, portsKey = ''): PackableEndpoint {
   return { address: String(address), portsKey };
 }
 
@@ -24,11 +24,14 @@ function range(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, index) => from + index);
 }
 
-function pack(stored: readonly StoredSliceMembers[], endpoints: readonly Packable[]): Packing<Packable> {
+function pack(
+  stored: readonly StoredSliceMembers[],
+  endpoints: readonly PackableEndpoint[],
+): Packing<PackableEndpoint> {
   return packSlices({ stored, endpoints, maxEndpoints: max, nameOf });
 }
 
-function toStored({ slices }: Packing<Packable>): StoredSliceMembers[] {
+function toStored({ slices }: Packing<PackableEndpoint>): StoredSliceMembers[] {
   return slices.map(({ name, portsKey, endpoints }) => ({
     name,
     portsKey,
@@ -37,7 +40,10 @@ function toStored({ slices }: Packing<Packable>): StoredSliceMembers[] {
 }
 
 /** The writes of a packing in their order, each as what the store holds after it. */
-function statesOf(stored: readonly StoredSliceMembers[], packing: Packing<Packable>): StoredSliceMembers[][] {
+function statesOf(
+  stored: readonly StoredSliceMembers[],
+  packing: Packing<PackableEndpoint>,
+): StoredSliceMembers[][] {
   const before = new Map(stored.map((one) => [one.name, one]));
   const differing = toStored(packing).filter((after) => {
     const last = before.get(after.name);
@@ -51,7 +57,9 @@ function statesOf(stored: readonly StoredSliceMembers[], packing: Packing<Packab
   const writes: ((state: Map<string, StoredSliceMembers>) => void)[] = [
     ...differing.filter(gains).map(set),
     ...differing.filter((after) => !gains(after)).map(set),
-    ...packing.emptied.map((name) => (state: Map<string, StoredSliceMembers>) => void state.delete(name)),
+    ...packing.emptiedNames.map(
+      (name) => (state: Map<string, StoredSliceMembers>) => void state.delete(name),
+    ),
   ];
   const state = new Map(before);
   return writes.map((write) => {
@@ -79,9 +87,9 @@ describe('packing endpoints into slices', () => {
   const scenarios: readonly {
     readonly name: string;
     readonly stored: readonly StoredSliceMembers[];
-    readonly endpoints: readonly Packable[];
+    readonly endpoints: readonly PackableEndpoint[];
     readonly slices: Readonly<Record<string, readonly number[]>>;
-    readonly emptied?: readonly string[];
+    readonly emptiedNames?: readonly string[];
   }[] = [
     {
       name: 'new endpoints fill new slices to the brim',
@@ -112,7 +120,7 @@ describe('packing endpoints into slices', () => {
       stored: [slice('s0', range(0, 8)), slice('s1', [8])],
       endpoints: range(0, 8).map((n) => endpoint(n)),
       slices: { s0: range(0, 8) },
-      emptied: ['s1'],
+      emptiedNames: ['s1'],
     },
     {
       name: 'a slice that lost everything is filled again before a new one is made',
@@ -125,7 +133,7 @@ describe('packing endpoints into slices', () => {
       stored: [slice('s0', [0, 1]), slice('s1', [2, 3, 4])],
       endpoints: range(0, 4).map((n) => endpoint(n)),
       slices: { s1: range(0, 4) },
-      emptied: ['s0'],
+      emptiedNames: ['s0'],
     },
     {
       name: 'nothing is merged when nothing changes',
@@ -138,7 +146,7 @@ describe('packing endpoints into slices', () => {
       stored: [slice('s0', [0, 1]), slice('s1', [0, 1, 2])],
       endpoints: range(0, 3).map((n) => endpoint(n)),
       slices: { s1: [0, 1, 2] },
-      emptied: ['s0'],
+      emptiedNames: ['s0'],
     },
     {
       name: 'names that are taken are passed over',
@@ -165,7 +173,7 @@ describe('packing endpoints into slices', () => {
       slices: { s0: range(0, 10), s1: [10, 11] },
     },
   ];
-  for (const { name, stored, endpoints, slices, emptied = [] } of scenarios) {
+  for (const { name, stored, endpoints, slices, emptiedNames: emptied = [] } of scenarios) {
     it(name, () => {
       const packing = pack(stored, endpoints);
       const found = Object.fromEntries(
@@ -175,7 +183,7 @@ describe('packing endpoints into slices', () => {
         ]),
       );
       assert.deepEqual(found, slices);
-      assert.deepEqual(packing.emptied, emptied);
+      assert.deepEqual(packing.emptiedNames, emptied);
     });
   }
 });
@@ -210,10 +218,10 @@ describe('laws of packing', () => {
         );
         assert.deepEqual(all.toSorted(), wanted.map((one) => `${one.address} ${one.portsKey}`).toSorted());
         for (const one of packing.slices) assert.ok(one.endpoints.length > 0 && one.endpoints.length <= max);
-        const names = [...packing.slices.map(({ name }) => name), ...packing.emptied];
+        const names = [...packing.slices.map(({ name }) => name), ...packing.emptiedNames];
         assert.equal(new Set(names).size, names.length);
         for (const { name } of stored) assert.ok(names.includes(name), `${name} is neither kept nor emptied`);
-        for (const name of packing.emptied) assert.ok(stored.some((one) => one.name === name));
+        for (const name of packing.emptiedNames) assert.ok(stored.some((one) => one.name === name));
       }),
       runs,
     );
@@ -235,7 +243,7 @@ describe('laws of packing', () => {
         packedSlices,
         fc.array(fc.tuple(address, fc.boolean()), { maxLength: 5 }),
         (stored, churn) => {
-          const wanted = new Map<string, Packable>(
+          const wanted = new Map<string, PackableEndpoint>(
             stored.flatMap((one) =>
               one.addresses.map((each) => [`${each} ${one.portsKey}`, endpoint(each, one.portsKey)] as const),
             ),

@@ -51,7 +51,7 @@ function resolve(situation: Situation): Resolution {
 }
 
 /** `10.0.0.1:8080 Draining LastResort PodTerminating until … on pod` as far as each applies. */
-function told({ endpoints, refused, absence }: Resolution): string[] {
+function told({ endpoints, refused, whyEmpty }: Resolution): string[] {
   return [
     ...endpoints.map((one) =>
       [
@@ -66,7 +66,7 @@ function told({ endpoints, refused, absence }: Resolution): string[] {
         .join(' '),
     ),
     ...refused.map(({ address, reason }) => `${address} refused ${reason}`),
-    ...(absence === undefined ? [] : [`none: ${absence.reason}`]),
+    ...(whyEmpty === undefined ? [] : [`none: ${whyEmpty.reason}`]),
   ];
 }
 

@@ -46,7 +46,7 @@ class Desk {
   get known(): readonly string[] {
     return this.view
       .slicesOf(owner)
-      .own.map(({ resource, resourceVersion }) =>
+      .ownedSlices.map(({ resource, resourceVersion }) =>
         [
           resource.metadata.name,
           resourceVersion,

@@ -13,13 +13,14 @@ async function play(...lists): Promise<readonly string[]> {
       events.push(`list at ${nowMs}`);
       return lists[0] instanceof Error ? Promise.reject(lists.shift()) : Promise.resolve();
     },
-    onEnd: (realServer) => events.push(`${realServer} ${hold.holds(realServer, 'a') ? 'held' : 'free'}`),
+    onEnd: (realServer) =>
+      events.push(`${realServer} ${hold.isRemovalHeld(realServer, 'a') ? 'held' : 'free'}`),
     clock: { monotonicMs: () => nowMs },
     timers: { after: (delayMs, run) => (timers.push([delayMs, run]), () => {}) },
     logger: { info() {}, warn() {}, error() {} },
   });
   hold.begin(new AbortController().signal);
-  events.push(['a', 'c'].filter((ip) => hold.holds('shop/web', ip)).join() || 'none');
+  events.push(['a', 'c'].filter((ip) => hold.isRemovalHeld('shop/web', ip)).join() || 'none');
   for (await setImmediate(); timers.length > 0 && events.length < 9; await setImmediate()) {
     const [delayMs, run] = timers.shift();
     nowMs += Math.max(0, delayMs);

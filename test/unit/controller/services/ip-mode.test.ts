@@ -31,7 +31,7 @@ function listModes(
       problems: [],
       outages: [],
       hasPortConflict: () => false,
-      isOfNode: () => false,
+      isNodeAddress: () => false,
       isReleased: () => false,
       now,
       ...facts,
@@ -58,7 +58,7 @@ describe('the ipMode of a Service', () => {
     ['nor before it is accepted', 'Proxy', { ...local, generation: 2 }, 'Proxy'],
     ['is VIP if nodes apply its source ranges', 'Proxy', { ...ranges, hasRangesOnNodes: true }, 'VIP'],
     ['is Proxy if they do not', 'Proxy', ranges, 'Proxy'],
-    ['is Proxy on the address of a node', 'VIP', { ...local, isOfNode: () => true }, 'Proxy'],
+    ['is Proxy on the address of a node', 'VIP', { ...local, isNodeAddress: () => true }, 'Proxy'],
     [
       'is Proxy while another service has its port',
       'VIP',

@@ -15,7 +15,7 @@ it('a write is sent once while the store lags, and forgotten when it has arrived
   const objects = new OwnedObjects({ kinds: { realServers: { store } }, client, ownerType: serviceType });
   const write = async () => {
     const spec = { weight: 1 };
-    await objects.writeAll(owner, [{ type: realServerType, name: 'web', written: {}, spec }], []);
+    await objects.writeAll(owner, [{ type: realServerType, name: 'web', specWithoutDefaults: {}, spec }], []);
     return new WeakRef(spec);
   };
   const first = await write();

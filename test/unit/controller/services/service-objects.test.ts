@@ -177,7 +177,7 @@ describe('the VirtualService of a Service', () => {
       const goal = goalOf(spec, annotations);
       assert.ok(goal.kind === 'served', JSON.stringify(goal));
       assert.deepEqual(
-        goal.objects.map((object) => object.written),
+        goal.objects.map((object) => object.specWithoutDefaults),
         [written, { virtualServiceRef: { name: 'web' }, serviceRef: { name: 'web' } }],
       );
     });
@@ -201,7 +201,7 @@ describe('the scheduler mh with Local', () => {
     it(what, () => {
       const goal = goalOf({ externalTrafficPolicy: 'Local', ...spec }, annotations, policy);
       assert.ok(goal.kind === 'served', JSON.stringify(goal));
-      assert.deepEqual(goal.objects[0]?.written['schedulerFlags'], flags);
+      assert.deepEqual(goal.objects[0]?.specWithoutDefaults['schedulerFlags'], flags);
     });
 });
 

@@ -49,10 +49,10 @@ function statusOf({ endpoints = [], resolution, ...given }: Given) {
     virtualService: virtualService(),
     rejections: [],
     health: undefined,
-    directors: 0,
+    directorCount: 0,
     now,
     ...given,
-    resolution: { endpoints, refused: [], absence: undefined, ...resolution },
+    resolution: { endpoints, refused: [], whyEmpty: undefined, ...resolution },
   });
 }
 
@@ -65,7 +65,7 @@ describe('the status of a RealServer', () => {
       endpoints: [resolved('10.0.0.1')],
       rejections: [refusal({ endpoint: '10.0.0.1' })],
       virtualService: virtualService({ healthCheck: { tcp: {} } }),
-      directors: 1,
+      directorCount: 1,
     });
     assert.partialDeepStrictEqual(conditions, [
       { type: 'Healthy', message: 'No endpoint is in use, so no check fails.' },
@@ -85,7 +85,7 @@ describe('the status of a RealServer', () => {
       endpoints: [resolved('10.0.0.1')],
       virtualService: virtualService({ healthCheck: { tcp: {} } }),
       health: { failing: 1, failingOn: ['a'], checks: [] },
-      directors: 1,
+      directorCount: 1,
     });
     assert.partialDeepStrictEqual(conditions, [
       {
@@ -117,7 +117,7 @@ describe('the status of a RealServer', () => {
     },
     {
       name: 'nothing found',
-      resolution: { absence: noPods },
+      resolution: { whyEmpty: noPods },
       told: ['False NoMatchingPods', 'True Accepted', 'False NoMatchingPods', '0/0'],
     },
     {
@@ -162,7 +162,7 @@ describe('the status of a RealServer', () => {
             nodeName: undefined,
           },
         ],
-        absence: noPods,
+        whyEmpty: noPods,
       },
       told: ['False EndpointsRefused', 'True Accepted', 'False EndpointsRefused', '0/1'],
     },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseNode } from '#cluster';
 import type { ControllerKinds } from '../../../../src/controller/stores/controller-stores.ts';
-import { ViewBuilder, type Urgency } from '../../../../src/controller/stores/view-builder.ts';
+import { ClusterViewBuilder, type Urgency } from '../../../../src/controller/stores/view-builder.ts';
 import { Store } from '#kube';
 import { realServer, realServerSlice, virtualService } from '../objects.ts';
 
@@ -24,7 +24,7 @@ type KindName = (typeof kindNames)[number];
 
 class Rig {
   readonly heard: Urgency[] = [];
-  readonly builder: ViewBuilder;
+  readonly builder: ClusterViewBuilder;
   readonly #stores = new Map(
     kindNames.map((name) => [
       name,
@@ -35,7 +35,7 @@ class Rig {
 
   constructor() {
     const kinds = Object.fromEntries([...this.#stores].map(([name, store]) => [name, { store }]));
-    this.builder = new ViewBuilder(
+    this.builder = new ClusterViewBuilder(
       {
         kinds: kinds as unknown as ControllerKinds,
         addressOwners: { list: () => [], follow: () => () => {} },
