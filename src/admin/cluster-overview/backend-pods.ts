@@ -3,11 +3,11 @@ import { compareText, objectKey } from '#base';
 import { endpointSliceType, parseEndpointSlice, type EndpointSliceRecord } from '#cluster';
 import type { BackendOverview, BackendPod, MissingData, RouteOverview } from '#overview';
 import type { RouteRecord } from './records.ts';
-import { gapsOf, type Watches } from './watches.ts';
+import { listMissingData, type Watches } from './watches.ts';
 
 export interface BackendPods {
   /** Returns the route with the pods of each of its backends. */
-  readonly addTo: (route: RouteOverview) => RouteOverview;
+  readonly addPodsTo: (route: RouteOverview) => RouteOverview;
   /** Notes on what could not be read, for example because the user lacks a permission. */
   readonly gaps: readonly MissingData[];
 }
@@ -26,14 +26,16 @@ export async function readBackendPods(
   const listings = await Promise.all(
     [...namespaces].map((namespace) => watches.read(endpointSliceType, parseEndpointSlice, { namespace })),
   );
-  // `isKnown` is false if the list request has not succeeded.
-  const readNamespaces = new Set(listings.filter(({ isKnown }) => isKnown).map(({ namespace }) => namespace));
+  // `isListed` is false if the list request has not succeeded.
+  const readNamespaces = new Set(
+    listings.filter(({ isListed }) => isListed).map(({ namespace }) => namespace),
+  );
   const slices = Map.groupBy(
     listings.flatMap(({ items }) => items),
     ({ namespace, serviceName }) => objectKey({ namespace, name: serviceName ?? '' }),
   );
   const records = new Map(routes.map((route) => [formatObjectRef(route), route]));
-  const addTo = (route: RouteOverview): RouteOverview => {
+  const addPodsTo = (route: RouteOverview): RouteOverview => {
     const backendDetails = route.backends.map((name): BackendOverview => {
       const service = records.get(formatObjectRef(route.object))?.services.get(name);
       if (service === undefined || !readNamespaces.has(service.namespace)) return { name };
@@ -41,7 +43,7 @@ export async function readBackendPods(
     });
     return { ...route, backendDetails };
   };
-  return { addTo, gaps: listings.flatMap((listing) => gapsOf(listing, 'the pods of backends')) };
+  return { addPodsTo, gaps: listings.flatMap((listing) => listMissingData(listing, 'the pods of backends')) };
 }
 
 /** A dual-stack pod is in two slices, and is listed once. Pods that are not ready come first. */

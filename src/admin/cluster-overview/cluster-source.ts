@@ -13,7 +13,7 @@ import { GatewayDetails } from './gateway-details.ts';
 import { LiveFigures, type LiveFiguresOptions } from './live-figures.ts';
 import { discoverKinds, isForbidden, readCluster, type ControllerLocation } from './read-cluster.ts';
 import { readVirtualService } from './records.ts';
-import { errorOfListing, gapsOf, Watches } from './watches.ts';
+import { errorOfListing, listMissingData, Watches } from './watches.ts';
 import { warnOfUnverifiedLeases, findControllerNamespace } from './controller-namespace.ts';
 
 export interface ClusterSourceOptions extends Omit<LiveFiguresOptions, 'intervalMs'>, ControllerLocation {
@@ -70,14 +70,14 @@ export function openClusterSource(options: ClusterSourceOptions): OverviewSource
     const { virtualServices, services } = objects;
     // The controller writes its conditions into Services too. So a user who may list Services, but not VirtualServices,
     // still gets an overview.
-    if (!virtualServices.isKnown && !(isForbidden(virtualServices) && services.isKnown))
+    if (!virtualServices.isListed && !(isForbidden(virtualServices) && services.isListed))
       throw errorOfListing(virtualServices);
     const overview = describeCluster(objects, query, {
       name: context ?? 'in-cluster',
       nowMs: connection.serverClock.wallMs(),
     });
     const gaps = [
-      ...(usesFallbackNamespace ? gapsOf(virtualServiceListing, 'other namespaces') : []),
+      ...(usesFallbackNamespace ? listMissingData(virtualServiceListing, 'other namespaces') : []),
       ...overview.gaps,
       // Without the right to look up the controller's namespace, its Lease cannot be told from one that a tenant has
       // created.

@@ -23,11 +23,11 @@ import {
   type DescribedService,
   type ServiceContext,
 } from './describe-virtual-service.ts';
-import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
+import { findCondition, stateOfProblems, notReconciledProblem, problemOf } from './findings.ts';
 import { listRoutes } from './list-routes.ts';
 import type { ClusterObjects } from './read-cluster.ts';
 import type { PoolRecord, RealServerRecord, RouteRecord, VirtualServiceRecord } from './records.ts';
-import { gapsOf, withNamespaceHint, type Listing } from './watches.ts';
+import { listMissingData, withNamespaceHint, type Listing } from './watches.ts';
 
 /**
  * The time past a Lease's expiry before the controller counts as down. A new leader needs a moment to take over, and
@@ -51,14 +51,14 @@ export function describeCluster(
   const realServers = Map.groupBy(objects.realServers.items, ({ metadata: { namespace }, spec }) =>
     objectKey({ namespace, name: spec.virtualServiceRef?.name ?? '' }),
   );
-  const checks = collectFailedChecks(directors);
+  const failedChecks = collectFailedChecks(directors);
   const serversOf = ({ namespace }: Pick<ObjectRef, 'namespace'>, virtualService: string) =>
     realServers.get(objectKey({ namespace, name: virtualService })) ?? [];
   const routes = listRoutes(objects, nowMs);
   const described = describeServices(objects, routes, ({ metadata }) => ({
     realServers: serversOf(metadata, metadata.name),
     directors,
-    checks,
+    failedChecks,
   }));
   const allServices = described.map(({ service }) => service);
   const focus = query.focus && findService({ services: allServices }, query.focus);
@@ -86,7 +86,7 @@ export function describeCluster(
     );
     return {
       ...service,
-      realServers: servers.flatMap((server) => describeEndpoints(server, checks, directors)),
+      realServers: servers.flatMap((server) => describeEndpoints(server, failedChecks, directors)),
     };
   });
   for (const { service, problems } of described)
@@ -182,7 +182,7 @@ function describeServices(
     return generated;
   };
   const gatewayContext = {
-    classes: gatewayApi?.classes.isKnown === true ? gatewayApi.classes.items : undefined,
+    classes: gatewayApi?.classes.isListed === true ? gatewayApi.classes.items : undefined,
     routes,
     listenerSets: gatewayApi?.listenerSets.items ?? [],
   };
@@ -223,7 +223,7 @@ const apiServerSilentState: ExplainedState = {
 
 /** An idle controller writes nothing but its Lease, so that is the only sign of its life. */
 function problemsOfController({ leases }: ClusterObjects, nowMs: number): readonly ReportedProblem[] {
-  if (!leases.isKnown || leases.failure !== undefined) return [];
+  if (!leases.isListed || leases.failure !== undefined) return [];
   const effect =
     'Directors keep serving, but changes of pods and objects are not applied, and statuses are stale.';
   const { reason } = controllerSilentState;
@@ -255,8 +255,8 @@ function problemsOfController({ leases }: ClusterObjects, nowMs: number): readon
 }
 
 /** Whether the cluster is known to have no such object. A list that has failed does not show that. */
-function isEmpty({ isKnown, malformed }: Listing<unknown>, items: readonly unknown[]): boolean {
-  return isKnown && items.length + malformed.length === 0;
+function isEmpty({ isListed, malformed }: Listing<unknown>, items: readonly unknown[]): boolean {
+  return isListed && items.length + malformed.length === 0;
 }
 
 const noDirectors: ReportedProblem = {
@@ -274,7 +274,7 @@ function describePool(pool: PoolRecord): PoolOverview {
   const { metadata, spec, ranges, status } = pool;
   return {
     name: metadata.name,
-    ...stateOf(problemsOfPool(pool), { reason: 'Ready', message: '' }),
+    ...stateOfProblems(problemsOfPool(pool), { reason: 'Ready', message: '' }),
     ranges,
     ...(spec.intercept && { interceptedNetworks: spec.intercept.networks.map(formatCidr) }),
     isDefault: spec.default,
@@ -285,11 +285,11 @@ function describePool(pool: PoolRecord): PoolOverview {
 
 function problemsOfPool(pool: PoolRecord): readonly ReportedProblem[] {
   const object = objectRefOf(pool);
-  const ready = conditionOf(pool.status.conditions, 'Ready');
+  const ready = findCondition(pool.status.conditions, 'Ready');
   const isOutdated = (ready?.observedGeneration ?? Infinity) < (pool.metadata.generation ?? 0);
-  if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciled(object)];
+  if (ready === undefined || ready.status === 'Unknown' || isOutdated) return [notReconciledProblem(object)];
   if (ready.status !== 'True') return [problemOf('error', object, ready)];
-  const outsidePool = conditionOf(pool.status.conditions, 'OutsidePool', 'True');
+  const outsidePool = findCondition(pool.status.conditions, 'OutsidePool', 'True');
   const emptySelector = findEmptySelectorWarning(pool.spec);
   const statusWarnings = readWarnings(pool.status.conditions).filter(
     ({ reason }) => reason !== emptySelector?.reason,
@@ -317,7 +317,7 @@ function problemsOfAttachments(
 ): readonly ReportedProblem[] {
   return [
     ...realServers.items.flatMap((realServer) => {
-      const rejection = conditionOf(realServer.status.conditions, 'Accepted', 'False');
+      const rejection = findCondition(realServer.status.conditions, 'Accepted', 'False');
       return rejection === undefined || isGatewayServer(realServer)
         ? []
         : [problemOf('warning', objectRefOf(realServer), rejection)];
@@ -334,7 +334,7 @@ function problemsOfMissingGateways(
   gatewayApi: ClusterObjects['gatewayApi'],
   query: OverviewQuery,
 ): readonly ReportedProblem[] {
-  if (gatewayApi?.gateways.isKnown !== true) return [];
+  if (gatewayApi?.gateways.isListed !== true) return [];
   const { items, malformed } = gatewayApi.gateways;
   const gatewayKeys = new Set([...items.map(objectKey), ...malformed.map(({ key }) => key)]);
   const isRead = (namespace: string): boolean => (query.namespace ?? namespace) === namespace;
@@ -367,8 +367,10 @@ function gapsOfCluster(
   { focus }: OverviewQuery,
 ): readonly MissingData[] {
   const gaps = [
-    ...Object.values(coreListings).flatMap((listing) => gapsOf(listing)),
-    ...gapsOf(leases, 'whether the controller works').map((gap) => withNamespaceHint(gap, 'controller')),
+    ...Object.values(coreListings).flatMap((listing) => listMissingData(listing)),
+    ...listMissingData(leases, 'whether the controller works').map((gap) =>
+      withNamespaceHint(gap, 'controller'),
+    ),
   ];
   if (gatewayApi === undefined) {
     const message = 'The cluster has no Gateways, because the CRDs of the Gateway API are not installed.';
@@ -393,7 +395,7 @@ function gapsOfCluster(
     ...(usesListenerSets ? [listenerSets] : []),
     ...(hasIngresses && ingresses ? [ingressClasses, ingresses] : []),
   ];
-  return [...gaps, ...listings.flatMap((listing) => gapsOf(listing))];
+  return [...gaps, ...listings.flatMap((listing) => listMissingData(listing))];
 }
 
 function truncatedGap(realServer: RealServerRecord): MissingData {

@@ -8,14 +8,14 @@ import {
 } from '#api';
 import { clientsFailingReason } from '#director';
 import type { DirectorOverview, ExplainedState, ReportedProblem, ServiceOnDirector } from '#overview';
-import { conditionOf, stateOf, problemOf, warningsOf } from './findings.ts';
+import { findCondition, stateOfProblems, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, VirtualServiceRecord } from './records.ts';
 
 /**
  * Whether the director's node is no longer selected as a director. Its Director object stays for a while after that.
  */
 export function isRetired({ status }: DirectorRecord): boolean {
-  return conditionOf(status.conditions, 'Ready')?.reason === 'Retired';
+  return findCondition(status.conditions, 'Ready')?.reason === 'Retired';
 }
 
 /**
@@ -25,13 +25,13 @@ export function isRetired({ status }: DirectorRecord): boolean {
 export function describeDirector(director: DirectorRecord): DirectorOverview {
   const { name, isAbsent, status } = director;
   const { conditions, counts } = status;
-  const ready = conditionOf(conditions, 'Ready');
-  const owner = conditionOf(conditions, 'Owner');
+  const ready = findCondition(conditions, 'Ready');
+  const owner = findCondition(conditions, 'Owner');
   // Why VRRP has lowered the director's priority, if it has.
   const rankReason = isAbsent ? undefined : readRankReason(owner);
   return {
     name,
-    ...(ready === undefined ? noReport : stateOf(problemsOfDirector(director), ready)),
+    ...(ready === undefined ? noReport : stateOfProblems(problemsOfDirector(director), ready)),
     isResponding: !isAbsent,
     isInMaintenance: status.maintenance !== undefined,
     role: owner && ({ True: 'Master', False: 'Backup', Unknown: undefined } as const)[owner.status],
@@ -60,7 +60,7 @@ export function problemsOfDirector({
   isAbsent,
   status: { conditions },
 }: DirectorRecord): readonly ReportedProblem[] {
-  const ready = conditionOf(conditions, 'Ready');
+  const ready = findCondition(conditions, 'Ready');
   // ClientsFailing is left out, because it only repeats the problems of services.
   const faults = isAbsent
     ? []
@@ -102,14 +102,14 @@ export function serviceOnDirector(
     message,
   });
   const key = formatObjectRef({ kind: 'VirtualService', namespace: metadata.namespace, name: metadata.name });
-  const ready = conditionOf(report.conditions, 'Ready');
+  const ready = findCondition(report.conditions, 'Ready');
   if (ready !== undefined && (isAbsent || report.maintenance !== undefined))
     return withState('NotReady', ready);
   const rejection =
     report.refused.find(({ object }) => object === key) ??
     findUnannouncedVip(report.bgp?.unannouncedPools ?? [], status.addresses);
   if (rejection !== undefined) return withState('NotReady', rejection);
-  const programmed = conditionOf(status.conditions, 'Programmed');
+  const programmed = findCondition(status.conditions, 'Programmed');
   if (programmed === undefined) return withState('Unknown', noReport);
   // The service has neither a VIP nor an intercepted network.
   if (listVipsOrNetworks(status).length === 0) return withState('NotReady', programmed);

@@ -6,7 +6,7 @@ import { findLastingWarnings } from '#controller';
 import { findIngressClass, ingressController, translateIngress, type IngressRoute } from '#gateway';
 import type { ExplainedState, OverviewEvent, ReportedProblem } from '#overview';
 import { parentRefTo } from './describe-routes.ts';
-import { problemOf, stateOf } from './findings.ts';
+import { problemOf, stateOfProblems } from './findings.ts';
 import { listBackends, type RouteRecord } from './records.ts';
 
 export interface IngressContext {
@@ -20,8 +20,9 @@ type StateAndProblems = NonNullable<RouteRecord['derived']>;
 
 /**
  * The reasons of problems that follow from the spec of an Ingress. They are computed here, so events with these reasons
- * are ignored. The events do count if the problem may also depend on SNAT, or on the Ingress whose traffic a canary
- * Ingress shares. `IngressClosed` and `PathClosed` mean that all requests of the Ingress, or of one path, fail.
+ * are ignored. Those events do count for a canary Ingress, whose problems also depend on its main Ingress, and for an
+ * Ingress that needs client addresses, which SNAT may hide. `IngressClosed` and `PathClosed` mean that all requests of
+ * the Ingress, or of one path, fail.
  */
 const specReasons: ReadonlySet<string> = new Set(['IngressClosed', 'PathClosed', 'AnnotationIgnored']);
 
@@ -124,14 +125,14 @@ function deriveStateOfIngress(
           (hasNoAddress && (isCanary || admissionReasons.has(problem.reason))),
       ),
     );
-  const ingressState = stateOf(problems, { reason: 'Accepted', message: '' });
-  if (!hasNoAddress || ingressState.state === 'NotReady') return { explained: ingressState, problems };
+  const ingressState = stateOfProblems(problems, { reason: 'Accepted', message: '' });
+  if (!hasNoAddress || ingressState.state === 'NotReady') return { explainedState: ingressState, problems };
   const cause: Problem =
     routes.length === 0
       ? { reason: 'NoRules', message: 'None of its rules gets requests.' }
       : { reason: 'Pending', message: `It has no address from Gateway ${gateway}.` };
   return {
-    explained: { state: 'NotReady', ...cause },
+    explainedState: { state: 'NotReady', ...cause },
     problems: [...problems, ingressProblemOf(object, cause)],
   };
 }
@@ -149,7 +150,7 @@ function deriveStateFromEvents(object: ObjectRef, warnings: readonly Problem[]):
     reason: 'ClassUnknown',
     message: 'No problem is reported, but only the IngressClasses tell which controller serves it.',
   };
-  return { explained: problems.length === 0 ? unknown : stateOf(problems, unknown), problems };
+  return { explainedState: problems.length === 0 ? unknown : stateOfProblems(problems, unknown), problems };
 }
 
 /**
@@ -170,7 +171,7 @@ function deriveStateOfForeignIngress(
     : { reason: 'ClassNotFound', message: `There is no ${missing}.` };
   const problems =
     ingressClass === undefined && addresses.length === 0 ? [ingressProblemOf(object, cause)] : [];
-  return { explained: { state: 'Unknown', ...cause }, problems };
+  return { explainedState: { state: 'Unknown', ...cause }, problems };
 }
 
 function ingressProblemOf(object: ObjectRef, { reason, message }: Problem, isError = false): ReportedProblem {

@@ -10,7 +10,7 @@ import {
   parentRefTo,
   stateOfConditions,
 } from './describe-routes.ts';
-import { problemOf, stateOf } from './findings.ts';
+import { problemOf, stateOfProblems } from './findings.ts';
 import type { RouteRecord } from './records.ts';
 
 export interface DescribedListenerSet {
@@ -45,7 +45,7 @@ export function describeListenerSet(record: ListenerSetRecord): DescribedListene
       object,
       gateway: parent && { kind: parent.kind, namespace: parent.namespace, name: parent.name },
       listeners: describeListeners(record),
-      ...(setState.state === 'Ready' ? stateOf(problems, setState) : setState),
+      ...(setState.state === 'Ready' ? stateOfProblems(problems, setState) : setState),
     },
     problems,
   };

@@ -17,7 +17,7 @@ import type { ReportedProblem, ServiceOverview } from '#overview';
 import { describeListenerSet } from './describe-listener-sets.ts';
 import { describeListeners, describeRoute, gatewaysOf } from './describe-routes.ts';
 import { formatPort, type DescribedService } from './describe-virtual-service.ts';
-import { conditionOf, stateOf, notReconciled, problemOf } from './findings.ts';
+import { findCondition, stateOfProblems, notReconciledProblem, problemOf } from './findings.ts';
 import { noPodReasons, problemsOfGateway } from './gateway-problems.ts';
 import type { RouteRecord } from './records.ts';
 
@@ -61,7 +61,10 @@ export function describeService(
     generated === undefined
       ? record.ingress.flatMap(({ ip }) => (ip === undefined ? [] : { ip }))
       : base.addresses;
-  return { service: { ...base, object, addresses, conditions, ...stateOf(problems, noProblem) }, problems };
+  return {
+    service: { ...base, object, addresses, conditions, ...stateOfProblems(problems, noProblem) },
+    problems,
+  };
 }
 
 function problemsOfService(
@@ -71,7 +74,7 @@ function problemsOfService(
 ): readonly ReportedProblem[] {
   if (generated === undefined) {
     const condition = accepted?.status === 'False' ? accepted : (ready ?? accepted);
-    if (condition === undefined) return [notReconciled(object)];
+    if (condition === undefined) return [notReconciledProblem(object)];
     return condition.status === 'True' ? [] : [problemOf('error', object, condition)];
   }
   const rejections = accepted?.status === 'False' ? [problemOf('error', object, accepted)] : [];
@@ -118,11 +121,12 @@ export function describeGateway(
           `Its GatewayClass ${className} belongs to ${controller}.`,
         );
   }
-  // Without the classes, a Gateway that works and has no VirtualService is known to be another controller's.
+  // The GatewayClasses cannot be read here. A Gateway that is programmed and has no VirtualService must still belong to
+  // another controller.
   if (
     generated === undefined &&
     classes === undefined &&
-    conditionOf(status.conditions, 'Programmed', 'True')
+    findCondition(status.conditions, 'Programmed', 'True')
   )
     return describeForeignService(
       base,
@@ -159,7 +163,7 @@ export function describeGateway(
   const hasOtherRoutes =
     routeOverviews.some(({ state }) => state === 'Ready' || state === 'Degraded') ||
     listeners.some(({ attachedRoutes = 0 }) => attachedRoutes > routeOverviews.length);
-  const gatewayState = stateOf(problems, noProblem);
+  const gatewayState = stateOfProblems(problems, noProblem);
   const isServing =
     hasOtherRoutes && !problems.some((problem) => problem.severity === 'error' && problem.object === object);
   const state = gatewayState.state === 'NotReady' && isServing ? 'Degraded' : gatewayState.state;

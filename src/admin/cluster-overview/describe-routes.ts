@@ -19,7 +19,7 @@ import {
   type RouteOverview,
 } from '#overview';
 import { formatPort } from './describe-virtual-service.ts';
-import { conditionOf, problemOf } from './findings.ts';
+import { findCondition, problemOf } from './findings.ts';
 import type { RouteRecord } from './records.ts';
 import type { Listing } from './watches.ts';
 
@@ -32,7 +32,8 @@ const noPodsRemedy =
   "Check that the Service's selector matches pods, and why they are not ready: kubectl describe pod NAME";
 
 /**
- * Returns a `parentRef` that names a whole Gateway. `asWritten` is empty, because the reference is in no route's spec.
+ * Returns a `parentRef` that names a whole Gateway. `asWritten` normally has the reference as a route's spec spells it,
+ * and is empty here because no route has this one.
  * @param gateway `namespace/name`
  */
 export function parentRefTo(gateway: string): ParentRef {
@@ -51,13 +52,13 @@ export function gatewaysOf({
   return [...new Map(named).values()];
 }
 
-/** Describes a route at one parent, or at all of ours. */
+/** Describes a route at one parent, or at all parents that our controller serves. */
 export function describeRoute(record: RouteRecord, parent?: ObjectRef): DescribedRoute {
   const { kind, namespace, name, hostnames, backends, parents, derived } = record;
   const object = { kind, namespace, name };
   // Only an Ingress has `derived`: a state that is computed from its spec and events, because it has no conditions.
   if (derived !== undefined)
-    return { route: { object, hostnames, backends, ...derived.explained }, problems: derived.problems };
+    return { route: { object, hostnames, backends, ...derived.explainedState }, problems: derived.problems };
   const conditions = parents
     .filter(({ controllerName }) => controllerName === gatewayControllerName)
     .filter(
@@ -68,10 +69,10 @@ export function describeRoute(record: RouteRecord, parent?: ObjectRef): Describe
           (parentRef['namespace'] ?? namespace) === parent.namespace),
     )
     .flatMap((parentStatus) => parentStatus.conditions);
-  // Our own condition BackendsReady is False if a backend has no ready pod or is invalid. With the reason `some`, every
-  // rule still has a backend that serves.
+  // Our own condition BackendsReady is False if a backend has no ready pod or is invalid. That is only a warning if
+  // every rule still has another backend that serves.
   const { type, reasons } = backendsReady;
-  const backendsNotReady = conditionOf(conditions, type, 'False');
+  const backendsNotReady = findCondition(conditions, type, 'False');
   const severity =
     backendsNotReady === undefined || backendsNotReady.reason === reasons.someNotReady ? 'warning' : 'error';
   const routeState = stateOfConditions(conditions.filter((condition) => condition.type !== type));
@@ -157,7 +158,7 @@ function findGatewayProblem(
     if (cause !== undefined) return { ...cause, state: 'NotReady' };
     return service.state === 'Unknown' ? service : undefined;
   }
-  const listing = gateways.find(({ namespace, isKnown }) => isKnown && namespace === object.namespace);
+  const listing = gateways.find(({ namespace, isListed }) => isListed && namespace === object.namespace);
   if (listing === undefined) return undefined;
   const gateway = listing.items.find(({ name }) => name === object.name);
   if (gateway === undefined)
@@ -166,7 +167,7 @@ function findGatewayProblem(
       reason: 'GatewayNotFound',
       message: `There is no Gateway ${objectKey(object)}.`,
     };
-  const unprogrammed = conditionOf(gateway.status.conditions, 'Programmed', 'False');
+  const unprogrammed = findCondition(gateway.status.conditions, 'Programmed', 'False');
   return unprogrammed && { ...unprogrammed, state: 'NotReady' };
 }
 

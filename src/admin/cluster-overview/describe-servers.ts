@@ -8,7 +8,7 @@ import {
 import { formatCount } from '#base';
 import { isSwitchServer } from '#cluster';
 import type { ReportedProblem, RealServerOverview } from '#overview';
-import { conditionOf, problemOf, warningsOf } from './findings.ts';
+import { findCondition, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord } from './records.ts';
 
 /** The failed health checks that directors report, by `formatObjectRef` of the RealServer. */
@@ -106,7 +106,7 @@ export function problemsOfRealServer(
 ): readonly ReportedProblem[] {
   const { conditions, endpoints } = realServer.status;
   const failed =
-    conditionOf(conditions, 'Ready', 'False') ?? conditionOf(conditions, 'ResolvedEndpoints', 'False');
+    findCondition(conditions, 'Ready', 'False') ?? findCondition(conditions, 'ResolvedEndpoints', 'False');
   // NoneUp means that all health checks fail, which `problemsOfChecks` reports in more detail.
   if (failed === undefined || failed.reason === 'NoneUp') return [];
   return [
@@ -115,7 +115,7 @@ export function problemsOfRealServer(
 }
 
 export function warningsOfRealServer(realServer: RealServerRecord): readonly ReportedProblem[] {
-  const misconfigured = conditionOf(realServer.status.conditions, 'Misconfigured', 'True');
+  const misconfigured = findCondition(realServer.status.conditions, 'Misconfigured', 'True');
   const object = objectRefOf(realServer);
   return [
     ...(misconfigured === undefined ? [] : [problemOf('warning', object, misconfigured)]),

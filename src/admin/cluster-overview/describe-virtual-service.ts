@@ -15,7 +15,7 @@ import {
   warningsOfRealServer,
   type FailedChecks,
 } from './describe-servers.ts';
-import { conditionOf, stateOf, notReconciled, problemOf, warningsOf } from './findings.ts';
+import { findCondition, stateOfProblems, notReconciledProblem, problemOf, warningsOf } from './findings.ts';
 import type { DirectorRecord, RealServerRecord, VirtualServiceRecord } from './records.ts';
 
 /** A service with its problems. A problem that causes others comes before them. */
@@ -27,7 +27,7 @@ export interface DescribedService {
 export interface ServiceContext {
   readonly realServers: readonly RealServerRecord[];
   readonly directors: readonly DirectorRecord[];
-  readonly checks: FailedChecks;
+  readonly failedChecks: FailedChecks;
 }
 
 export function describeVirtualService(
@@ -41,7 +41,7 @@ export function describeVirtualService(
   const service: ServiceOverview = {
     object: objectRefOf(virtualService),
     virtualServices: [metadata.name],
-    ...stateOf(problems, conditionOf(conditions, 'Ready') ?? { reason: 'Ready', message: '' }),
+    ...stateOfProblems(problems, findCondition(conditions, 'Ready') ?? { reason: 'Ready', message: '' }),
     requested: summarizeSpec(spec),
     // A service for networks has no VIP, and shows its networks here instead.
     addresses: listVipsOrNetworks(status).map(({ ip, pool }) => ({ ip, pool })),
@@ -79,23 +79,23 @@ function problemsOf(
   const { conditions, counts } = status;
   const object = objectRefOf(virtualService);
   if (conditions.length === 0 || (status.observedGeneration ?? 0) < (metadata.generation ?? 0))
-    return [notReconciled(object)];
+    return [notReconciledProblem(object)];
   const rejection =
-    conditionOf(conditions, 'Accepted', 'False') ?? conditionOf(conditions, 'AddressAssigned', 'False');
+    findCondition(conditions, 'Accepted', 'False') ?? findCondition(conditions, 'AddressAssigned', 'False');
   // Without an address, directors and servers do not matter yet.
   if (rejection !== undefined && listVipsOrNetworks(status).length === 0)
     return [problemOf('error', object, rejection)];
-  const addressInUse = conditionOf(conditions, 'AddressInUse', 'True');
-  const programmed = conditionOf(conditions, 'Programmed', 'False');
+  const addressInUse = findCondition(conditions, 'AddressInUse', 'True');
+  const programmed = findCondition(conditions, 'Programmed', 'False');
   // Directors report one after the other. Once the first has programmed the service, the wait for the others is only a
   // warning.
   const isRollingOut =
     programmed?.reason === 'DirectorsPending' && (counts?.programmed ?? 0) > 0 && !isStalled(conditions);
   const outsidePool = conditions.filter(({ reason }) => reason === 'OutsidePool');
   const loadUnavailable =
-    conditionOf(conditions, 'LoadSourcesAvailable', 'False') ??
+    findCondition(conditions, 'LoadSourcesAvailable', 'False') ??
     conditions.find(({ type, reason }) => type === 'WeightsFromLoad' && noLoadReasons.has(reason));
-  const clientsFailing = conditionOf(conditions, 'ClientsServed', 'False');
+  const clientsFailing = findCondition(conditions, 'ClientsServed', 'False');
   const isOutage = clientsFailing !== undefined && blocksReady(clientsFailing, conditions);
   return [
     ...[rejection, addressInUse].flatMap((condition) =>
@@ -133,19 +133,19 @@ const noEndpointReasons: ReadonlySet<string> = new Set(['NoRealServers', 'NoneSe
 
 function problemsOfServers(
   virtualService: VirtualServiceRecord,
-  { realServers, checks }: ServiceContext,
+  { realServers, failedChecks }: ServiceContext,
 ): readonly ReportedProblem[] {
   const { conditions } = virtualService.status;
-  const available = conditionOf(conditions, 'RealServersAvailable');
+  const available = findCondition(conditions, 'RealServersAvailable');
   if (available === undefined) return [];
   const severity = available.status === 'True' || hasWorkingPort(conditions) ? 'warning' : 'error';
   const causes = realServers.flatMap((realServer) => [
-    ...problemsOfChecks(realServer, checks, severity),
+    ...problemsOfChecks(realServer, failedChecks, severity),
     ...problemsOfRealServer(realServer, severity),
   ]);
   const isConditionRedundant =
     available.reason === 'Serving' ||
-    (available.reason === 'ServingWithWarnings' && conditionOf(conditions, 'Warnings') !== undefined) ||
+    (available.reason === 'ServingWithWarnings' && findCondition(conditions, 'Warnings') !== undefined) ||
     (causes.length > 0 && noEndpointReasons.has(available.reason));
   return isConditionRedundant
     ? causes

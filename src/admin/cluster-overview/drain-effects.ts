@@ -35,7 +35,7 @@ export function findAffectedRealServers(
   if (drained.kind === 'RealServer')
     return snapshot.realServers.filter(({ metadata }) => objectKey(metadata) === objectKey(drained));
   const { labels } = snapshot.pods.get(objectKey(drained)) ?? {};
-  const services = servicesOf(drained, snapshot);
+  const services = servicesOfDrainedPod(drained, snapshot);
   return snapshot.realServers.filter((realServer) => {
     const { podSelector, serviceRef } = realServer.spec;
     const namespace = podNamespaceOf(realServer);
@@ -49,7 +49,7 @@ export function findAffectedRealServers(
 }
 
 /** Returns the Services of a drained pod. */
-export function servicesOf(
+export function servicesOfDrainedPod(
   { kind, name }: DrainTarget,
   { endpointSlices }: DrainSnapshot,
 ): ReadonlySet<string> {
@@ -77,7 +77,7 @@ export function isDrainedServer({ kind, name, ip }: DrainTarget, server: Omit<Se
 }
 
 /** Whether the RealServer has more endpoints than its status lists. */
-export function isTruncated({ status }: RealServerRecord): boolean {
+export function hasTruncatedEndpoints({ status }: RealServerRecord): boolean {
   return (status.counts?.endpoints ?? 0) > status.endpoints.length;
 }
 
@@ -140,7 +140,8 @@ export function findUnserved(drained: DrainTarget, snapshot: DrainSnapshot): rea
     hasPort(realServer, port) &&
     realServer.spec.weight > 0 &&
     realServer.spec.state !== 'Drained' &&
-    (isTruncated(realServer) || listRemainingServers(realServer, drained, snapshot, port).length > 0);
+    (hasTruncatedEndpoints(realServer) ||
+      listRemainingServers(realServer, drained, snapshot, port).length > 0);
   return findAffectedRealServers(drained, snapshot).flatMap((realServer) => {
     const virtualService = virtualServiceOf(realServer, snapshot);
     if (virtualService === undefined) return [];
@@ -210,7 +211,9 @@ export function isDrainPropagated(drained: DrainTarget, realServer: RealServerRe
   // A truncated status lists draining endpoints first. If it lacks the drained endpoint and its last endpoint serves,
   // the drained one may still serve too. So the last listed endpoint is tested in its place.
   const testedEndpoints =
-    drainedEndpoints.length === 0 && isTruncated(realServer) ? endpoints.slice(-1) : drainedEndpoints;
+    drainedEndpoints.length === 0 && hasTruncatedEndpoints(realServer)
+      ? endpoints.slice(-1)
+      : drainedEndpoints;
   return testedEndpoints.every(
     ({ phase, checkFailure }) => phase !== 'Serving' && checkFailure === undefined,
   );
@@ -220,7 +223,7 @@ export function isDrainPropagated(drained: DrainTarget, realServer: RealServerRe
  * Returns a message about the connections to these servers that directors are still draining.
  * @returns undefined if no director reports a drain of these addresses
  */
-export function describeConnections(
+export function describeDrainingConnections(
   ips: ReadonlySet<string>,
   { directors }: DrainSnapshot,
 ): string | undefined {

@@ -18,20 +18,20 @@ import type { KubeObject, ResourceType } from '#kube';
 import { defaultDrainSettings } from '#plan';
 import { gatewaysOf } from './describe-routes.ts';
 import {
-  describeConnections,
+  describeDrainingConnections,
   findAffectedRealServers,
   findDrainBypasses,
   findUnserved,
   isDrainedServer,
   isDrainPropagated,
-  isTruncated,
+  hasTruncatedEndpoints,
   isDrainLifted,
-  servicesOf,
+  servicesOfDrainedPod,
   virtualServiceOf,
   type DrainTarget,
   type DrainSnapshot,
 } from './drain-effects.ts';
-import { conditionOf } from './findings.ts';
+import { findCondition } from './findings.ts';
 import { listRoutes } from './list-routes.ts';
 import { isForbidden, readEvents, readGatewayApi } from './read-cluster.ts';
 import {
@@ -60,7 +60,7 @@ const graceMs = 3000;
 /** Follows the drain of a RealServer, pod or node with a user's rights. Create it after the object was changed. */
 export class DrainWatch {
   readonly #connection: ClusterConnection;
-  readonly #drained: DrainTarget;
+  readonly #target: DrainTarget;
   readonly #watches: Watches;
   readonly #parsePod = podParser();
   /**
@@ -74,7 +74,7 @@ export class DrainWatch {
 
   constructor(connection: ClusterConnection, drained: DrainTarget) {
     this.#connection = connection;
-    this.#drained = drained;
+    this.#target = drained;
     this.#watches = new Watches(connection);
   }
 
@@ -89,8 +89,8 @@ export class DrainWatch {
   async readEffects(): Promise<Record<'unserved' | 'bypasses', readonly string[]>> {
     const { snapshot, l7Backends } = await this.#read();
     return {
-      unserved: findUnserved(this.#drained, snapshot),
-      bypasses: findDrainBypasses(this.#drained, snapshot, l7Backends.services),
+      unserved: findUnserved(this.#target, snapshot),
+      bypasses: findDrainBypasses(this.#target, snapshot, l7Backends.services),
     };
   }
 
@@ -100,7 +100,7 @@ export class DrainWatch {
    * @throws LvsError if the user may not read the objects of the namespace
    */
   async readProgress(): Promise<DrainProgress> {
-    const drained = this.#drained;
+    const drained = this.#target;
     const { snapshot, l7Backends, requiredListings, areDirectorsKnown } = await this.#read();
     const forbidden = requiredListings.find(isForbidden);
     if (forbidden !== undefined) throw errorOfListing(forbidden);
@@ -116,24 +116,24 @@ export class DrainWatch {
       return waiting('Waiting for the controller.');
     const services = affected.flatMap((realServer) => virtualServiceOf(realServer, snapshot) ?? []);
     const isBehind = areDirectorsKnown
-      ? await this.#isBehind(affected, snapshot)
+      ? await this.#isAnyDirectorBehind(affected, snapshot)
       : services.some(({ status }) =>
           ['DirectorsPending', 'DirectorAbsent'].includes(
-            conditionOf(status.conditions, 'Programmed')?.reason ?? '',
+            findCondition(status.conditions, 'Programmed')?.reason ?? '',
           ),
         );
     if (isBehind)
       return waiting('Waiting for all directors to begin. If this lasts, see "lvs-operator status".');
     const nowMs = this.#connection.clock.wallMs();
     this.#beganMs ??= nowMs;
-    const connections = describeConnections(this.#ips, snapshot);
+    const connections = describeDrainingConnections(this.#ips, snapshot);
     if (connections !== undefined) return waiting(connections);
     // The counts prove nothing if a size limit has cut a list in a status: the drains of a director, or the endpoints
-    // of a RealServer (`isTruncated`).
+    // of a RealServer (`hasTruncatedEndpoints`).
     const areConnectionsCounted =
       areDirectorsKnown &&
       snapshot.directors.every(({ status }) => (status.counts?.drains ?? 0) <= status.drains.length) &&
-      (drained.kind === 'Pod' || !affected.some(isTruncated));
+      (drained.kind === 'Pod' || !affected.some(hasTruncatedEndpoints));
     const uncountedServices = services.filter(
       ({ spec }) => !areConnectionsCounted || spec.forwarding.deliverTo === 'Node',
     );
@@ -150,7 +150,7 @@ export class DrainWatch {
   }
 
   #rememberAddresses(affected: readonly RealServerRecord[], { pods }: DrainSnapshot): void {
-    const drained = this.#drained;
+    const drained = this.#target;
     const servers = affected.flatMap(({ spec, status }) => [
       ...status.endpoints,
       ...(spec.addresses ?? []).map((address) => ({ address })),
@@ -163,7 +163,10 @@ export class DrainWatch {
    * Whether a director has not yet programmed the drain. Such a director reports no draining connections, which must
    * not be taken for the end of the drain.
    */
-  async #isBehind(affected: readonly RealServerRecord[], { directors }: DrainSnapshot): Promise<boolean> {
+  async #isAnyDirectorBehind(
+    affected: readonly RealServerRecord[],
+    { directors }: DrainSnapshot,
+  ): Promise<boolean> {
     this.#drainVersions ??= await this.#readVersions(affected);
     return this.#drainVersions.some(([kind, version]) =>
       directors.some(({ status }) => compareVersions(status.programmedThrough?.[kind] ?? '0', version) < 0),
@@ -177,7 +180,7 @@ export class DrainWatch {
   async #readVersions(affected: readonly RealServerRecord[]): Promise<Versions> {
     const versions = affected.map(async ({ metadata: { namespace, name }, version }): Promise<Versions> => {
       const slices = await this.#watches.read(realServerSliceType, (slice) => slice, { namespace });
-      if (this.#drained.kind === 'RealServer' || !slices.isKnown) return [['realServers', version]];
+      if (this.#target.kind === 'RealServer' || !slices.isListed) return [['realServers', version]];
       return slices.items
         .filter(({ spec }) => fieldsOf(spec)['realServerName'] === name)
         .map(({ metadata }) => ['realServerSlices', metadata.resourceVersion ?? '0']);
@@ -187,7 +190,7 @@ export class DrainWatch {
 
   async #read() {
     const watches = this.#watches;
-    const { kind, namespace } = this.#drained;
+    const { kind, namespace } = this.#target;
     // A Gateway of any namespace may send clients to a pod.
     const read = async <T>(type: ResourceType, parse: (object: KubeObject) => T) => {
       const clusterWide = kind === 'Pod' ? await watches.read(type, parse) : undefined;
@@ -210,7 +213,7 @@ export class DrainWatch {
       // A retired director, or one whose node is not ready, forwards nothing and would never report.
       directors: directors.items.filter(
         ({ status }) =>
-          !['Retired', 'NodeNotReady'].includes(conditionOf(status.conditions, 'Ready')?.reason ?? ''),
+          !['Retired', 'NodeNotReady'].includes(findCondition(status.conditions, 'Ready')?.reason ?? ''),
       ),
       pods: new Map(pods?.items.map((pod) => [objectKey(pod), pod])),
       endpointSlices: endpointSlices?.items ?? [],
@@ -233,9 +236,9 @@ export class DrainWatch {
 
   /** Finds the Services of a pod that are behind L7 switches, and the drain timeouts of their Gateways. */
   async #readL7Backends(snapshot: DrainSnapshot) {
-    const podServices = servicesOf(this.#drained, snapshot);
+    const podServices = servicesOfDrainedPod(this.#target, snapshot);
     if (podServices.size === 0) return { services: [], timeoutsMs: [] };
-    const { namespace } = this.#drained;
+    const { namespace } = this.#target;
     const [gatewayApi, events] = await Promise.all([
       readGatewayApi(this.#watches, namespace, 'Gateway'),
       readEvents(this.#watches, namespace, false),
@@ -256,7 +259,7 @@ export class DrainWatch {
     });
     // If the routes cannot be read, any Service that no RealServer names may be behind an L7 switch.
     const hasUnreadRoutes = gatewayApi.routes.some(
-      ({ isKnown, failure }) => !isKnown && failure?.kind !== 'Absent',
+      ({ isListed, failure }) => !isListed && failure?.kind !== 'Absent',
     );
     const directServices = new Set(
       snapshot.realServers.map(({ metadata, spec }) =>
@@ -270,10 +273,10 @@ export class DrainWatch {
 }
 
 /**
- * Whether our controller serves a route. An Ingress, which alone has a `derived` state, counts unless its class is
- * missing or is known to be another controller's.
+ * Whether our controller serves a route. Only an Ingress has a `derived` state, which stands in for a route's status.
+ * An Ingress is ours unless its class is missing or is known to be another controller's.
  */
 function isOurRoute({ derived, parents }: RouteRecord): boolean {
-  if (derived !== undefined) return !['OtherClass', 'ClassNotFound'].includes(derived.explained.reason);
+  if (derived !== undefined) return !['OtherClass', 'ClassNotFound'].includes(derived.explainedState.reason);
   return parents.some(({ controllerName }) => controllerName === gatewayControllerName);
 }

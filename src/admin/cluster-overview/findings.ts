@@ -1,7 +1,7 @@
 import { readWarnings, type Condition, type ObjectRef } from '#api';
 import type { ExplainedState, ReportedProblem } from '#overview';
 
-export function conditionOf(
+export function findCondition(
   conditions: readonly Condition[],
   type: string,
   status?: Condition['status'],
@@ -25,7 +25,7 @@ export function problemOf(
  * first other error, or else the first warning.
  * @param healthy the reason and message if there is no problem
  */
-export function stateOf(
+export function stateOfProblems(
   problems: readonly ReportedProblem[],
   healthy: Pick<ExplainedState, 'reason' | 'message'>,
 ): ExplainedState {
@@ -48,7 +48,7 @@ function isOutage({ severity, reason }: ReportedProblem): boolean {
   return severity === 'error' && reason !== 'PortDown' && reason !== 'ClaimedByAnotherHost';
 }
 
-export function notReconciled(object: ObjectRef): ReportedProblem {
+export function notReconciledProblem(object: ObjectRef): ReportedProblem {
   return problemOf('error', object, {
     reason: 'NotReconciled',
     message: 'The controller has not written a status for the current spec yet.',

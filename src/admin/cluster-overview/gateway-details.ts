@@ -19,7 +19,7 @@ import type { LiveFiguresOptions } from './live-figures.ts';
 import type { ClusterObjects } from './read-cluster.ts';
 import { readRealServer, type RouteRecord } from './records.ts';
 import { StatsFeed, type StatsSource } from './stats-feed.ts';
-import { gapsOf, type Watches } from './watches.ts';
+import { listMissingData, type Watches } from './watches.ts';
 
 /** The HTTP response counts of one L7 switch pod, for each listener. */
 type SwitchResponses = readonly ListenerResponses[];
@@ -52,15 +52,15 @@ export class GatewayDetails {
     const service = findService(overview, focus);
     if (service?.routes === undefined) return overview;
     const routes = service.routes.flatMap(({ object }) => records.get(formatObjectRef(object)) ?? []);
-    const [pods, numberedBackends, { switches, gaps }] = await Promise.all([
+    const [pods, backendsByNamedPort, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, routes),
       resolveNamedPorts(this.#watches, routes),
       this.#readSwitchResponses([service.object]),
     ]);
     const detailed = withResponses(
-      { ...service, routes: service.routes.map(pods.addTo) },
+      { ...service, routes: service.routes.map(pods.addPodsTo) },
       switches,
-      numberedBackends,
+      backendsByNamedPort,
     );
     return {
       ...overview,
@@ -75,7 +75,7 @@ export class GatewayDetails {
 
   async #addRoute(overview: Overview, record: RouteRecord): Promise<Overview> {
     const hasResponses = ['HTTPRoute', 'GRPCRoute', 'Ingress'].includes(record.kind);
-    const [pods, numberedBackends, { switches, gaps }] = await Promise.all([
+    const [pods, backendsByNamedPort, { switches, gaps }] = await Promise.all([
       readBackendPods(this.#watches, [record]),
       resolveNamedPorts(this.#watches, [record]),
       this.#readSwitchResponses(hasResponses ? gatewaysOf(record) : []),
@@ -87,8 +87,13 @@ export class GatewayDetails {
     const route = describeRouteWithParents(record, { overview, gateways });
     return {
       ...overview,
-      routes: [withBackendResponses(pods.addTo(route), switches, numberedBackends)],
-      gaps: [...overview.gaps, ...gateways.flatMap((listing) => gapsOf(listing)), ...pods.gaps, ...gaps],
+      routes: [withBackendResponses(pods.addPodsTo(route), switches, backendsByNamedPort)],
+      gaps: [
+        ...overview.gaps,
+        ...gateways.flatMap((listing) => listMissingData(listing)),
+        ...pods.gaps,
+        ...gaps,
+      ],
     };
   }
 
@@ -131,7 +136,7 @@ export class GatewayDetails {
     await Promise.all([...oldFeeds].filter(([key]) => !newFeeds.has(key)).map(([, feed]) => feed.close()));
     const results = await Promise.all([...newFeeds.values()].map((feed) => feed.read()));
     const gaps = [
-      ...listings.flatMap((listing) => gapsOf(listing, gapSubject)),
+      ...listings.flatMap((listing) => listMissingData(listing, gapSubject)),
       ...results.flatMap((result) => ('gap' in result ? result.gap : [])),
     ];
     return { switches: results.flatMap((result) => ('stats' in result ? [result.stats] : [])), gaps };

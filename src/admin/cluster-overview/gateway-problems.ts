@@ -4,7 +4,7 @@ import { isSwitchServer, type GatewayRecord } from '#cluster';
 import { needsSwitch } from '#gateway';
 import { isDueToMissingCertificate, type ListenerOverview, type ReportedProblem } from '#overview';
 import { isFailed } from './describe-routes.ts';
-import { conditionOf, notReconciled, problemOf } from './findings.ts';
+import { findCondition, notReconciledProblem, problemOf } from './findings.ts';
 
 export interface GatewayParts {
   readonly listeners: readonly ListenerOverview[];
@@ -50,14 +50,14 @@ export function problemsOfGateway(
   // If a listener already reports that the L7 switch is not enabled (UnsupportedProtocol), the L7 routes need not
   // repeat it.
   const lacksSwitch = hasFailedSwitchListener(parts.listeners, ['UnsupportedProtocol']);
-  const ofRoutes = parts.routeProblems.filter(
+  const routeProblems = parts.routeProblems.filter(
     ({ object: route, reason }) =>
       !lacksSwitch ||
       reason !== 'UnsupportedProtocol' ||
       route?.kind === 'TCPRoute' ||
       route?.kind === 'UDPRoute',
   );
-  return [...gatewayProblems, ...listenerProblems, ...ofRoutes];
+  return [...gatewayProblems, ...listenerProblems, ...routeProblems];
 }
 
 function hasFailedSwitchListener(
@@ -80,9 +80,9 @@ function ownProblems(
   { generation, status }: GatewayRecord,
   parts: GatewayParts,
 ): readonly ReportedProblem[] {
-  const programmed = conditionOf(status.conditions, 'Programmed');
+  const programmed = findCondition(status.conditions, 'Programmed');
   if (programmed === undefined || (programmed.observedGeneration ?? 0) < generation)
-    return [notReconciled(object)];
+    return [notReconciledProblem(object)];
   const inherited = parts.generatedObjectProblems
     .filter(
       (problem) =>
@@ -90,7 +90,7 @@ function ownProblems(
         !isDueToMissingCertificate(problem, parts.generatedObjectProblems, parts.listeners),
     )
     .map((problem) => ({ ...problem, ...reword(problem), object }));
-  const rejection = conditionOf(status.conditions, 'Accepted', 'False');
+  const rejection = findCondition(status.conditions, 'Accepted', 'False');
   if (rejection !== undefined) return [problemOf('error', object, rejection), ...inherited];
   // The reasons of the VirtualService and of a listener are more exact than those of the Gateway API.
   if (programmed.status === 'True' || inherited.some(({ message }) => message === programmed.message))

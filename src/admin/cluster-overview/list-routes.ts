@@ -12,7 +12,7 @@ export function listRoutes(
   if (gatewayApi === undefined) return [];
   const { routes, listenerSets, ingressClasses, ingresses } = gatewayApi;
   const sets = new Map(listenerSets.items.map((set) => [objectKey(set), set]));
-  const classes = ingressClasses.isKnown ? ingressClasses.items : undefined;
+  const classes = ingressClasses.isListed ? ingressClasses.items : undefined;
   return [
     ...routes.flatMap(({ items }) => items).map((route) => resolveListenerSetRefs(route, sets)),
     ...routesOfIngresses(ingresses?.items ?? [], { classes, events: events.items, nowMs }),

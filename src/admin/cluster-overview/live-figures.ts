@@ -17,7 +17,7 @@ import {
 import { isForbidden } from './read-cluster.ts';
 import { readDirectorPod } from './records.ts';
 import { StatsFeed, type FeedResult, type StatsSource } from './stats-feed.ts';
-import { gapsOf, withNamespaceHint, type Watches } from './watches.ts';
+import { listMissingData, withNamespaceHint, type Watches } from './watches.ts';
 
 export interface LiveFiguresOptions {
   readonly connection: ClusterConnection;
@@ -29,7 +29,7 @@ export interface LiveFiguresOptions {
   readonly intervalMs?: number;
 }
 
-/** Names what is missing in a `MissingData`, the overview's note on something that could not be read. */
+/** The subject of a gap. A gap (`MissingData`) is the overview's note on something that could not be read. */
 const gapSubject = 'live figures';
 
 /** The chart's default namespace of the directors. It is tried if the user may not list pods in all namespaces. */
@@ -143,8 +143,8 @@ export class LiveFigures {
 
   async #findRunningPods() {
     const pods = await this.#readPods();
-    if (!pods.isKnown)
-      return { gaps: gapsOf(pods, gapSubject).map((gap) => withNamespaceHint(gap, 'director')) };
+    if (!pods.isListed)
+      return { gaps: listMissingData(pods, gapSubject).map((gap) => withNamespaceHint(gap, 'director')) };
     // A tenant can give its own pods the labels of a director, but not the host's network.
     const running = pods.items.filter(({ isRunning, hasHostNetwork }) => isRunning && hasHostNetwork);
     const namespaces = [...new Set(running.map(({ namespace }) => namespace))];

@@ -90,8 +90,8 @@ export async function readCluster(
 export async function readEvents(watches: Watches, namespace: string | undefined, tryAllNamespaces: boolean) {
   const fieldSelector = `reportingComponent=${apiGroup}/controller`;
   const all = tryAllNamespaces ? await watches.read(eventType, readEvent, { fieldSelector }) : undefined;
-  // `isKnown` is false if no list request has succeeded, as when the user lacks the permission.
-  return all?.isKnown === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
+  // `isListed` is false if no list request has succeeded, as when the user lacks the permission.
+  return all?.isListed === true ? all : watches.read(eventType, readEvent, { namespace, fieldSelector });
 }
 
 async function readLeases(watches: Watches, { controllerNamespace, leaseName }: ControllerLocation) {
@@ -120,7 +120,7 @@ export async function readGatewayApi(
     tryAllNamespaces = isParentInspected,
   ) => {
     const all = tryAllNamespaces ? await watches.read(type, parse, {}) : undefined;
-    return all?.isKnown === true ? all : watches.read(type, parse, { namespace });
+    return all?.isListed === true ? all : watches.read(type, parse, { namespace });
   };
   const [gateways, classes, routes, listenerSets, ingressClasses] = await Promise.all([
     watches.read(gatewayType, parseGateway, { namespace }),
@@ -130,7 +130,7 @@ export async function readGatewayApi(
     watches.read(ingressClassType, parseIngressClass),
   ]);
   const mayHaveOurClass =
-    !ingressClasses.isKnown ||
+    !ingressClasses.isListed ||
     ingressClasses.items.some(({ controller }) => controller === ingressController);
   const ingresses =
     mayHaveOurClass || inspectedKind === ingressType.kind ? await read(ingressType, parseIngress) : undefined;

@@ -45,7 +45,7 @@ export function readDirector(object: KubeObject) {
   const resource = ownKindParser('Director')(object);
   return {
     name: resource.metadata.name,
-    // The controller marks a director that has stopped reporting, so that its status is old.
+    // The controller marks a director that has stopped reporting. The status of such a director is out of date.
     isAbsent: isMarkedAbsent(resource),
     status: readDirectorStatus(resource),
   };
@@ -115,6 +115,9 @@ export type PoolRecord = ReturnType<typeof readPool>;
 export type DirectorRecord = ReturnType<typeof readDirector>;
 export type RouteRecord = ReturnType<typeof readRoute> & {
   /** An Ingress has no conditions, so its state and problems are derived from its spec and events. */
-  readonly derived?: { readonly explained: ExplainedState; readonly problems: readonly ReportedProblem[] };
+  readonly derived?: {
+    readonly explainedState: ExplainedState;
+    readonly problems: readonly ReportedProblem[];
+  };
 };
 export type LeaseRecord = ReturnType<typeof readLease>;

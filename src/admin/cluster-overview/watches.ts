@@ -9,7 +9,7 @@ export interface Listing<T> {
   readonly type: ResourceType;
   readonly namespace: string | undefined;
   /** False if no list has succeeded, so that `items` proves nothing. */
-  readonly isKnown: boolean;
+  readonly isListed: boolean;
   readonly items: readonly T[];
   readonly malformed: readonly MalformedObject[];
   /** Why the objects are unknown or stale. */
@@ -56,7 +56,7 @@ export class Watches {
     return {
       type,
       namespace: options.namespace,
-      isKnown: store.state.kind === 'synced',
+      isListed: store.state.kind === 'synced',
       items: [...store.values()] as T[],
       malformed: [...store.malformed.values()],
       failure: isPolled || failure?.code === 'LVS_KUBE_EXPIRED' ? undefined : failure,
@@ -88,8 +88,8 @@ function failureOf(code: ErrorCode | undefined, message: string): Failure {
  * Returns the gap (a note on what the overview lacks) for a listing that has failed. A missing CRD is a gap only if it
  * is one of ours, because the kinds of other projects are optional.
  */
-export function gapsOf(
-  { type, namespace, isKnown, failure }: Listing<unknown>,
+export function listMissingData(
+  { type, namespace, isListed, failure }: Listing<unknown>,
   subject = pluralOf(type),
 ): readonly MissingData[] {
   if (failure === undefined) return [];
@@ -98,7 +98,7 @@ export function gapsOf(
     return type.group === apiGroup ? [{ subject, reason: 'Unreadable', message }] : [];
   }
   if (failure.kind === 'Unreadable') {
-    const effect = isKnown ? 'may be out of date' : 'cannot be read';
+    const effect = isListed ? 'may be out of date' : 'cannot be read';
     return [{ subject, reason: 'Unreadable', message: `${pluralOf(type)} ${effect}: ${failure.message}` }];
   }
   const resource = type.group === '' ? type.plural : `${type.plural}.${type.group}`;
@@ -127,7 +127,8 @@ export function forbiddenGap(
 
 /** @returns the error for a listing without which nothing can be shown */
 export function errorOfListing(listing: Listing<unknown>): LvsError {
-  const message = gapsOf(listing)[0]?.message ?? listing.failure?.message ?? 'The reading was cancelled.';
+  const message =
+    listMissingData(listing)[0]?.message ?? listing.failure?.message ?? 'The reading was cancelled.';
   const hint = listing.failure?.kind === 'Forbidden' ? { hint: 'Choose a namespace of yours with -n.' } : {};
   return new LvsError(listing.failure?.code ?? 'LVS_KUBE_UNREACHABLE', message, hint);
 }

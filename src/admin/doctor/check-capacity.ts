@@ -30,9 +30,9 @@ function checkHashTable(): CheckOutcome {
 }
 
 function checkConntrack({ configuration }: CheckContext): CheckOutcome {
-  const reading = readConntrack();
-  if (reading === undefined || reading.entries === 0) return ok('conntrack has no entries.');
-  const { entries, limit } = reading;
+  const usage = readConntrack();
+  if (usage === undefined || usage.entries === 0) return ok('conntrack has no entries.');
+  const { entries, limit } = usage;
   if (limit === 0) return ok(`conntrack has ${entries} entries, and no limit.`);
   const message = `conntrack has ${entries} of ${limit} entries.`;
   const recommendedLimit = recommendConntrackLimit();

@@ -42,15 +42,15 @@ function describeClients({ virtualServices, problems, conditions }: DirectorStat
     virtualServices.filter(({ reason }) => reason === 'Serving'),
     ({ provenBy = 'None' }) => provenBy,
   );
-  const sentence = (proof: 'Traffic' | 'Probe' | 'None', start: string): readonly string[] => {
+  const listServicesProvenBy = (proof: 'Traffic' | 'Probe' | 'None', start: string): readonly string[] => {
     const names = (servingByProof.get(proof) ?? []).map(({ object }) => objectKey(object));
     const more = names.length > 5 ? ` and ${formatCount(names.length - 5, 'other')}` : '';
     return names.length === 0 ? [] : [`${start}: ${names.slice(0, 5).join(', ')}${more}.`];
   };
   const proofs = [
-    ...sentence('Traffic', 'Proven by clients'),
-    ...sentence('Probe', 'Proven by a probe through the VIP'),
-    ...sentence('None', 'Not yet proven'),
+    ...listServicesProvenBy('Traffic', 'Proven by clients'),
+    ...listServicesProvenBy('Probe', 'Proven by a probe through the VIP'),
+    ...listServicesProvenBy('None', 'Not yet proven'),
   ];
   if (proofs.length > 0) return [...faults, ok(proofs.join(' '))];
   return faults.length > 0 ? faults : [ok('No client is seen to fail.')];

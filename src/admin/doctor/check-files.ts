@@ -6,7 +6,7 @@ import { validateManifests } from '#director';
 import { groupResources, NetworkMounts, readDirectorConfiguration } from '#manifests';
 import { findDirectorOf } from '#restart';
 import { errnoOf } from '#runtime';
-import { error, ok, skipped, outcomeOf, warning, type CheckOutcome } from './finding.ts';
+import { error, ok, skipped, outcomeOfError, warning, type CheckOutcome } from './finding.ts';
 import type { CheckContext } from './check-context.ts';
 
 /**
@@ -25,7 +25,7 @@ export function checkConfiguration(file: string | undefined): {
   } catch (thrown) {
     return {
       configuration,
-      outcome: outcomeOf(thrown, 'Correct the file. A director does not start with it.'),
+      outcome: outcomeOfError(thrown, 'Correct the file. A director does not start with it.'),
     };
   }
 }
@@ -57,7 +57,7 @@ export function checkManifests(
   } catch (thrown) {
     // A director starts with an empty folder, and waits for files.
     if (!isLvsError(thrown, 'LVS_MANIFEST_FOLDER') || thrown.cause !== undefined)
-      return withoutResources(outcomeOf(thrown));
+      return withoutResources(outcomeOfError(thrown));
     return withoutResources(
       warning(thrown.message, 'Add an AddressPool, a VirtualService and a RealServer.'),
     );

@@ -46,9 +46,9 @@ export function checkCapabilities({ missingCapabilities, isRoot }: CheckContext)
 
 export function checkIpvs(context: CheckContext): CheckOutcome {
   if (!existsSync('/proc/net/ip_vs')) {
-    const { absent, isKnown, remedy } = findAbsentModules(['ip_vs']);
+    const { absent, isKnown: areModulesFound, remedy } = findAbsentModules(['ip_vs']);
     if (absent.length > 0) return error('The kernel cannot load the module ip_vs.', remedy);
-    return isKnown
+    return areModulesFound
       ? ok('The module ip_vs is installed, and not loaded yet.')
       : error(
           'IPVS is not loaded, and the modules of the running kernel were not found.',
@@ -71,10 +71,10 @@ export function checkIpvs(context: CheckContext): CheckOutcome {
 }
 
 export function checkSchedulers({ resources }: CheckContext): CheckOutcome {
-  const { absent, isKnown } = findAbsentModules(schedulerNames.map(schedulerModule));
+  const { absent, isKnown: areModulesFound } = findAbsentModules(schedulerNames.map(schedulerModule));
   const remedyFor = (names: readonly string[]): string =>
     findAbsentModules(names.map(schedulerModule)).remedy;
-  if (!isKnown) return modulesNotFound;
+  if (!areModulesFound) return modulesNotFound;
   const missing: readonly string[] = schedulerNames.filter((name) => absent.includes(schedulerModule(name)));
   const available = `Available: ${schedulerNames.filter((name) => !missing.includes(name)).join(', ') || 'none'}.`;
   const usedButMissing = missing.filter((name) =>

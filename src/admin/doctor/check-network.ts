@@ -10,7 +10,7 @@ import {
 } from '#host-network';
 import { checkManagerSettings } from './check-managers.ts';
 import { listForeignProcesses } from './check-programs.ts';
-import { ok, outcomeOf, warning, type CheckOutcome } from './finding.ts';
+import { ok, outcomeOfError, warning, type CheckOutcome } from './finding.ts';
 import type { CheckContext } from './check-context.ts';
 
 export interface Network {
@@ -88,7 +88,7 @@ export function checkFailover(
     return outcomes;
   } catch (thrown) {
     // This is only a warning, because directors may be in different networks if all VIPs are routed.
-    const outcome = outcomeOf(thrown);
+    const outcome = outcomeOfError(thrown);
     return [...outcomes, outcome.status === 'ok' ? outcome : { ...outcome, status: 'warning' }];
   }
 }

@@ -18,8 +18,8 @@ export function checkScripts({
   const lines = listDropInLines(scripts);
   const dropInText = readText(dropInFile);
   const remedy = `Write this to ${dropInFile}, run "systemctl daemon-reload" and restart the director:\n${lines.join('\n')}`;
-  // An administrator may have written a systemd drop-in that opens the sandbox less than we advise. So only its
-  // capabilities are required, which scripts always need.
+  // Only the line with the capabilities is required, because scripts always need those. An administrator may have
+  // written a systemd drop-in that opens the sandbox less than we advise.
   if (dropInText?.includes('CapabilityBoundingSet=') !== true)
     outcomes.push(
       warning(

@@ -26,7 +26,7 @@ export interface ExamineOptions {
 }
 
 /** Runs every check of `doctor`. Each gives at least one result. */
-export function examineHost(options: ExamineOptions): readonly CheckResult[] {
+export function runHostChecks(options: ExamineOptions): readonly CheckResult[] {
   if (type() !== 'Linux')
     return [
       { check: 'kernel', ...error(`This is ${type()}.`, 'Run the director and the L7 switch on Linux.') },

@@ -24,7 +24,7 @@ export function skipped(message: string, remedy = 'Run this command as root.'): 
 }
 
 /** Turns an error of the director's own code into an outcome. @throws any other error, which is a bug */
-export function outcomeOf(
+export function outcomeOfError(
   thrown: unknown,
   remedy = 'Correct that, and run this command again.',
 ): CheckOutcome {
@@ -37,6 +37,6 @@ export function runCheck(check: () => CheckOutcome | readonly CheckOutcome[]): r
   try {
     return [check()].flat();
   } catch (thrown) {
-    return [outcomeOf(thrown)];
+    return [outcomeOfError(thrown)];
   }
 }

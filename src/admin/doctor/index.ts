@@ -6,8 +6,8 @@
  * that fails does not stop the others. The commands `import` and `init` test the manifests that they write with the
  * same checks, and with a plan of the kernel changes, which may load the module of a scheduler.
  */
-export { examineHost } from './examine-host.ts';
+export { runHostChecks } from './examine-host.ts';
 export type { CheckResult } from './finding.ts';
-export { tryStart, type TrialOptions } from './try-start.ts';
+export { simulateDirectorStart, type TrialOptions } from './try-start.ts';
 export { findVipHolder, tryHealthCheck } from './try-service.ts';
 export { findModule } from './kernel-modules.ts';

@@ -25,8 +25,8 @@ export function findModule(name: string): ModuleState {
   }
   if (stdout.includes(`builtin ${name}`)) return 'loaded';
   // An "install NAME /bin/false" line in /etc/modprobe.d disables the module.
-  const isReplaced = /^install \S*\b(?:true|false)\s*$/m.test(stdout);
-  return isReplaced || readText('/proc/sys/kernel/modules_disabled')?.trim() === '1'
+  const isDisabledByInstall = /^install \S*\b(?:true|false)\s*$/m.test(stdout);
+  return isDisabledByInstall || readText('/proc/sys/kernel/modules_disabled')?.trim() === '1'
     ? 'disabled'
     : 'loadable';
 }

@@ -10,7 +10,7 @@ import { failureReasons, probeSpecOf, voidReasons, type Target } from '#health/p
 import { openHostNetwork } from '#host-network';
 import type { TrialOptions } from './try-start.ts';
 
-const replyTimeoutMs = 500;
+const vipProbeTimeoutMs = 500;
 
 /** @returns why the server fails the check, or undefined if it passes */
 export async function tryHealthCheck(
@@ -43,7 +43,7 @@ export async function findVipHolder(
       .filter(({ subnets }) => subnets.some((subnet) => isInCidr(vip, subnet)))
       .map(({ name }) => ({ vip, device: name, announce: true }));
     hostNetwork.probeForVips(bindings);
-    await new Promise<void>((resolve) => void timers.after(replyTimeoutMs, resolve));
+    await new Promise<void>((resolve) => void timers.after(vipProbeTimeoutMs, resolve));
     return [...hostNetwork.listProbeReplies(bindings).values()][0];
   } finally {
     hostNetwork.close();

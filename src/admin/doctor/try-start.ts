@@ -10,7 +10,7 @@ import { checkIpvs, checkSchedulers, findMissingCapabilities } from './check-ker
 import { checkFailover, checkUplinks, observeNetwork, type Network } from './check-network.ts';
 import { checkKeepalived } from './check-programs.ts';
 import { checkScript } from './check-scripts.ts';
-import { error, outcomeOf, runCheck, type CheckOutcome } from './finding.ts';
+import { error, outcomeOfError, runCheck, type CheckOutcome } from './finding.ts';
 import { hasNetAdmin, type CheckContext } from './check-context.ts';
 
 export type TrialOptions = Omit<PreviewOptions, 'stateDirectory'>;
@@ -26,7 +26,10 @@ export interface StartBlocker {
  * Returns what would keep a director on this host from serving the manifests. It runs no script.
  * @param manifests YAML documents
  */
-export async function tryStart(manifests: string, options: TrialOptions): Promise<readonly StartBlocker[]> {
+export async function simulateDirectorStart(
+  manifests: string,
+  options: TrialOptions,
+): Promise<readonly StartBlocker[]> {
   const { configuration } = options;
   const stateDirectory = mkdtempSync(join(tmpdir(), 'lvs-trial-'));
   try {
@@ -45,11 +48,12 @@ export async function tryStart(manifests: string, options: TrialOptions): Promis
     // that is not loaded yet.
     if (blockers.length > 0 || !hasNetAdmin(context) || !existsSync('/proc/net/ip_vs')) return blockers;
     const { problems } = await previewManifests(folder, { ...options, stateDirectory });
+    // `VirtualServiceNotAccepted` is the problem of a RealServer that only repeats the rejection of its VirtualService.
     return problems.filter(
       ({ severity, reason }) => severity === 'error' && reason !== 'VirtualServiceNotAccepted',
     );
   } catch (thrown) {
-    return toBlockers(outcomeOf(thrown));
+    return toBlockers(outcomeOfError(thrown));
   } finally {
     rmSync(stateDirectory, { recursive: true });
   }

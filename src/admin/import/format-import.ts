@@ -14,7 +14,11 @@ export function formatImport({ objects, notes }: ImportResult, target: ImportInp
   const documents = objects
     .filter((object) => !isChartValues(object))
     .map((object) => formatComments(object.notes) + formatYaml(object.manifest));
-  return [formatComments(notes), ...objects.filter(isChartValues).map(formatValues), documents.join('---\n')]
+  return [
+    formatComments(notes),
+    ...objects.filter(isChartValues).map(formatChartValues),
+    documents.join('---\n'),
+  ]
     .filter((part) => part !== '')
     .join('\n');
 }
@@ -35,7 +39,7 @@ export function formatNotes(notes: readonly Note[]): readonly string[] {
 }
 
 /** The API server has no DirectorConfiguration. In a cluster, its fields are values of the Helm chart. */
-function formatValues({ manifest, notes }: ImportedObject): string {
+function formatChartValues({ manifest, notes }: ImportedObject): string {
   const { apiVersion: _version, kind: _kind, ...configuration } = manifest;
   const values = formatYaml({ director: { configuration } }).replaceAll(/^(?=.)/gm, '#   ');
   return `${formatComments(notes)}# Add these values to the Helm release:\n${values}`;

@@ -19,7 +19,7 @@ export const networkCommands: Readonly<Record<string, readonly [string, ...strin
   ),
 };
 
-export const logLines = 5000;
+export const maxLogLines = 5000;
 
 /** The files of a support bundle. When they are packed, the redactor removes secrets from all of them. */
 export class Bundle {

@@ -25,9 +25,9 @@ import {
   type ClusterConnection,
 } from '#cluster';
 import { isKubeError, type KubeObject, type ListOptions, type ResourceType } from '#kube';
-import { logLines, networkCommands, type Bundle } from './bundle.ts';
+import { maxLogLines, networkCommands, type Bundle } from './bundle.ts';
 
-const types = [
+const collectedTypes = [
   addressPoolType,
   backendTlsPolicyType,
   balancingPolicyType,
@@ -86,7 +86,7 @@ export async function collectCluster(
     }
   };
   await bundle.add('kubernetes.json', () => client.transport.request({ method: 'GET', path: '/version' }));
-  for (const type of types)
+  for (const type of collectedTypes)
     await bundle.add(`objects/${type.plural}.json`, async () => {
       const items = await list(type, type.isNamespaced ? { namespace } : {}, maxObjects);
       return items.length === 0 ? undefined : bundle.redactor.redact(items);
@@ -122,8 +122,8 @@ async function collectPod(
         query: {
           container,
           previous: String(previous),
-          tailLines: String(logLines),
-          limitBytes: String(1000 * logLines),
+          tailLines: String(maxLogLines),
+          limitBytes: String(1000 * maxLogLines),
         },
         signal: AbortSignal.timeout(timeoutMs),
       }),

@@ -2,11 +2,11 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { statusFormat } from '#director';
-import { examineHost } from '#doctor';
+import { runHostChecks } from '#doctor';
 import { runCommand } from '#host-network';
 import { readManifestFolder, readTextFile, readYamlDocuments } from '#manifests';
 import { readStoredFile } from '#runtime';
-import { logLines, networkCommands, type Bundle } from './bundle.ts';
+import { maxLogLines, networkCommands, type Bundle } from './bundle.ts';
 
 type Paths = Readonly<Partial<Record<'config' | 'manifests', string | undefined>>>;
 
@@ -37,7 +37,7 @@ export async function collectHost(
         readManifestFolder(manifestFolder).files.map((file) => [file, readDocuments(bundle, file)]),
       ),
     );
-  await bundle.add('doctor.json', () => examineHost({ configurationFile, manifestFolder, stateDirectory }));
+  await bundle.add('doctor.json', () => runHostChecks({ configurationFile, manifestFolder, stateDirectory }));
   for (const name of ['ip_vs', 'ip_vs_stats'])
     await bundle.add(`network/${name}.txt`, () => readFileSync(`/proc/net/${name}`, 'utf8'));
   await bundle.add('network/sysctls.txt', () =>
@@ -48,7 +48,7 @@ export async function collectHost(
   for (const [name, command] of Object.entries(networkCommands))
     await bundle.add(`network/${name}.txt`, () => run(...command));
   await bundle.add('journal.txt', () =>
-    run('journalctl', '--unit=lvs-operator*', `--lines=${logLines}`, '--output=short-iso', '--no-pager'),
+    run('journalctl', '--unit=lvs-operator*', `--lines=${maxLogLines}`, '--output=short-iso', '--no-pager'),
   );
 }
 

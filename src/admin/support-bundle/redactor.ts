@@ -17,9 +17,9 @@ const harmlessField = new RegExp(
 /**
  * The fields that are kept with all that is below them: statuses, labels and selectors. They only pass through `scrub`.
  */
-const harmlessTree = /^(?:status|labels|matchLabels|selector|nodeSelector|resources)$/;
+const harmlessSubtreeField = /^(?:status|labels|matchLabels|selector|nodeSelector|resources)$/;
 /** The fields below which no text or number is kept, whatever the names of the inner fields. */
-const secretTree =
+const secretSubtreeField =
   /^(?:data|stringData|binaryData|command|env|send|payload|expect|body|value)$|(?:pass\w*|token|secret|key)$/i;
 const addressText =
   /^(?:(?:\d{1,3}(?:\.\d{1,3}){3}|[\da-f]{0,4}(?::[\da-f]{0,4}){2,7})(?:\/\d{1,3}$|-|$)){1,2}$/i;
@@ -81,19 +81,22 @@ export class Redactor {
       );
       return Object.fromEntries(
         fields.map(([name, item]) => {
-          if (!isSecret && harmlessTree.test(name)) return [name, item];
+          if (!isSecret && harmlessSubtreeField.test(name)) return [name, item];
           this.#addWords(name, this.#shown);
           const isPathMatch = field === 'path' && name === 'value';
-          return [name, this.redact(item, name, isSecret || (secretTree.test(name) && !isPathMatch), field)];
+          return [
+            name,
+            this.redact(item, name, isSecret || (secretSubtreeField.test(name) && !isPathMatch), field),
+          ];
         }),
       );
     }
     if (typeof value !== 'string' && !(isSecret && typeof value === 'number')) return value;
     const text = String(value);
     if (isSecret) return this.#mask(text);
-    const rest = this.#redactText(text, field, parent);
-    this.#addWords(rest, this.#shown);
-    return rest;
+    const redactedText = this.#redactText(text, field, parent);
+    this.#addWords(redactedText, this.#shown);
+    return redactedText;
   }
 
   #redactText(text: string, field: string, parent: string): string {

@@ -16,8 +16,8 @@ export type Samples = ReadonlyMap<string, ReadonlyMap<string, Sample>>;
 interface Track {
   /** A ring of `capacity` samples. NaN is unknown. */
   readonly values: Float32Array;
-  // The number of the last sample that this track was in.
-  lastSeen: number;
+  // The value of `#count` when this track last got a sample.
+  lastSampleNumber: number;
 }
 
 export const windowMs = 300_000;
@@ -84,7 +84,7 @@ export class History {
     for (const [group, tracks] of this.#groups) {
       for (const [name, track] of tracks) {
         track.values.fill(NaN, offset, offset + figuresPerSample);
-        if (track.lastSeen > this.#count - this.#times.length) continue;
+        if (track.lastSampleNumber > this.#count - this.#times.length) continue;
         tracks.delete(name);
         this.#freeTracks++;
       }
@@ -94,7 +94,7 @@ export class History {
       for (const [name, sample] of groupSamples) {
         const track = this.#getOrCreateTrack(group, name);
         if (track === undefined) continue;
-        track.lastSeen = this.#count;
+        track.lastSampleNumber = this.#count;
         for (let i = 0; i < figuresPerSample; i++) track.values[offset + i] = sample[i] ?? NaN;
       }
     }
@@ -105,7 +105,10 @@ export class History {
     const known = tracks.get(name);
     if (known !== undefined || this.#freeTracks === 0) return known;
     this.#freeTracks--;
-    const track = { values: new Float32Array(this.#capacity * figuresPerSample).fill(NaN), lastSeen: 0 };
+    const track = {
+      values: new Float32Array(this.#capacity * figuresPerSample).fill(NaN),
+      lastSampleNumber: 0,
+    };
     this.#groups.set(group, tracks.set(name, track));
     return track;
   }

@@ -14,12 +14,12 @@ export interface LiveOverviewOptions {
 
 export interface LiveState {
   /** The newest overview, indexed for the requests of the page. */
-  readonly reading: IndexedOverview;
+  readonly indexedOverview: IndexedOverview;
   readonly history: History;
   readonly intervalMs: number;
   /** The current time by the clock of the source. A cluster's clock may differ from ours. */
   readonly nowMs: number;
-  /** Why the reading is out of date, if it is. */
+  /** Why the overview is out of date, if it is. */
   readonly staleness: string | undefined;
 }
 
@@ -30,9 +30,9 @@ export class LiveOverview {
   readonly #options: LiveOverviewOptions;
   #intervalMs: number;
   #history: History;
-  #reading: IndexedOverview;
+  #indexedOverview: IndexedOverview;
   #failure: string | undefined;
-  /** When the newest reading was made by the clock of the source, and when it arrived by ours. */
+  /** When the newest overview was read, by the clock of the source, and when it arrived, by ours. */
   #newest = { readAtMs: NaN, arrivedMs: NaN };
 
   /** @throws LvsError if the source cannot be read at all */
@@ -45,19 +45,20 @@ export class LiveOverview {
     this.#options = options;
     this.#intervalMs = options.intervalMs ?? chooseIntervalMs(first);
     this.#history = new History(this.#intervalMs);
-    this.#reading = this.#record(first);
+    this.#indexedOverview = this.#record(first);
   }
 
   get state(): LiveState {
     const ageMs = this.#options.clock.wallMs() - this.#newest.arrivedMs;
     const isLate = ageMs > 3 * this.#intervalMs + 2000;
     return {
-      reading: this.#reading,
+      indexedOverview: this.#indexedOverview,
       history: this.#history,
       intervalMs: this.#intervalMs,
       nowMs: this.#newest.readAtMs + ageMs,
       staleness:
-        this.#failure ?? (isLate ? 'The source does not respond.' : findOutage(this.#reading.overview)),
+        this.#failure ??
+        (isLate ? 'The source does not respond.' : findOutage(this.#indexedOverview.overview)),
     };
   }
 
@@ -69,7 +70,7 @@ export class LiveOverview {
         const followOptions = { intervalMs: this.#intervalMs, signal };
         for await (const overview of source.follow({ namespace, detail: 'RealServers' }, followOptions)) {
           const isIntervalChanged = this.#lengthenInterval(overview);
-          this.#reading = this.#record(overview);
+          this.#indexedOverview = this.#record(overview);
           this.#failure = undefined;
           if (isIntervalChanged) break;
         }
@@ -93,13 +94,13 @@ export class LiveOverview {
   }
 
   #record(overview: Overview): IndexedOverview {
-    const reading = indexOverview(overview);
+    const indexedOverview = indexOverview(overview);
     const readAtMs = Date.parse(overview.readAt);
-    // A source that fails repeats its last reading.
+    // A source that fails repeats its last overview.
     if (readAtMs !== this.#newest.readAtMs)
       this.#newest = { readAtMs, arrivedMs: this.#options.clock.wallMs() };
-    this.#history.add(readAtMs, takeSamples(reading));
-    return reading;
+    this.#history.add(readAtMs, takeSamples(indexedOverview));
+    return indexedOverview;
   }
 }
 

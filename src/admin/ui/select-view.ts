@@ -24,7 +24,7 @@ import {
   totalKey,
   type ServiceEntry,
 } from './reading.ts';
-import type { Paged, ServerView, ServiceView, View } from './view.ts';
+import type { Paged, ServerView, ServiceView, PageView } from './view.ts';
 
 const pageSizes = {
   cards: 20,
@@ -42,13 +42,13 @@ const maxCards = 6;
  * @param query the fragment of the page's URL: `service` (the id of the open service) or `tab`, `search`, `layout` and
  * `page`
  */
-export function selectView(state: LiveState, query: URLSearchParams): View {
-  const { reading, history, ...rest } = state;
-  const { overview } = reading;
+export function selectView(state: LiveState, query: URLSearchParams): PageView {
+  const { indexedOverview: indexed, history, ...rest } = state;
+  const { overview } = indexed;
   const openId = query.get('service');
   const words = (query.get('search') ?? '').toLowerCase().split(/\s+/).filter(Boolean);
   const page = Number(query.get('page'));
-  const allEntries = [...reading.services.values()];
+  const allEntries = [...indexed.services.values()];
   const entries = allEntries.filter((entry) =>
     openId === null ? hasWords(words, () => searchTextOfService(entry)) : entry.id === openId,
   );
@@ -76,14 +76,14 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
     times: history.times,
     gaps: overview.gaps,
     problems: paginate(
-      showsTopProblems ? varyReasons(problems) : problems,
+      showsTopProblems ? putDistinctReasonsFirst(problems) : problems,
       {
         page: tab === 'problems' ? page : 1,
         size: showsTopProblems ? pageSizes.problemsOnTop : pageSizes.problems,
       },
       (problem) => ({
         ...problem,
-        serviceId: problem.service && reading.services.get(idOf(problem.service))?.id,
+        serviceId: problem.service && indexed.services.get(idOf(problem.service))?.id,
       }),
     ),
     totals: {
@@ -91,7 +91,7 @@ export function selectView(state: LiveState, query: URLSearchParams): View {
       services: allEntries.length,
       servicesByState: countStates(allEntries.filter(({ service }) => isMeantToServe(service))),
       servers: sumCounts(allEntries),
-      traffic: reading.traffic,
+      traffic: indexed.traffic,
       history: readTrafficHistory(history, totalGroup),
     },
     directors: overview.directors.map((director) => ({
@@ -227,7 +227,7 @@ function sumCounts(entries: readonly ServiceEntry[]): ServerCounts {
   return { total: sum('total'), serving: sum('serving'), failing: sum('failing'), draining: sum('draining') };
 }
 
-function countStates(entries: readonly ServiceEntry[]): View['totals']['servicesByState'] {
+function countStates(entries: readonly ServiceEntry[]): PageView['totals']['servicesByState'] {
   const groups = Map.groupBy(entries, ({ service }) => service.state);
   return Object.fromEntries([...groups].map(([state, { length }]) => [state, length]));
 }
@@ -236,7 +236,7 @@ function countStates(entries: readonly ServiceEntry[]): View['totals']['services
  * Reorders problems so that the first few have different reasons, and keep their relative order. One fault that affects
  * many objects then does not hide another.
  */
-function varyReasons(problems: readonly ReportedProblem[]): readonly ReportedProblem[] {
+function putDistinctReasonsFirst(problems: readonly ReportedProblem[]): readonly ReportedProblem[] {
   const groups = [...Map.groupBy(problems, ({ reason }) => reason).values()];
   const varied = [
     ...groups.flatMap((group) => group.slice(0, 1)),

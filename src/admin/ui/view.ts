@@ -13,7 +13,7 @@ import type {
   Traffic,
 } from '#overview';
 
-/** One value for each of `View.times`; null where it is unknown. */
+/** One value for each of `PageView.times`; null where it is unknown. */
 export type Series = readonly (number | null)[];
 
 export interface TrafficHistory {
@@ -63,7 +63,7 @@ export interface Paged<Item> {
   readonly pageSize: number;
 }
 
-export interface View {
+export interface PageView {
   /** Set if the search is an IP address, which may be that of a client. */
   readonly client?: string | undefined;
   readonly source: Overview['source'];

@@ -1,5 +1,5 @@
 import { formatCount } from '#base';
-import { examineHost, type CheckResult } from '#doctor';
+import { runHostChecks, type CheckResult } from '#doctor';
 import { requireOneOf, requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { findPackagedPath, packagedPaths } from '../flags/packaged-paths.ts';
@@ -42,7 +42,7 @@ Exit status: 0 without errors, 1 with errors. Warnings do not count.`,
     const output = requireOneOf(input, 'output', ['text', 'json']);
     const pathOf = (flag: keyof typeof packagedPaths): string | undefined =>
       input.strings[flag] ?? findPackagedPath(flag);
-    const findings = examineHost({
+    const findings = runHostChecks({
       configurationFile: pathOf('config'),
       manifestFolder: pathOf('manifests'),
       stateDirectory: requireString(input, 'state-dir'),

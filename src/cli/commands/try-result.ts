@@ -6,7 +6,7 @@ import { type } from 'node:os';
 import { dirname, resolve } from 'node:path';
 import { defaultDirectorConfiguration, parseDirectorConfiguration, type DirectorConfiguration } from '#api';
 import { isLvsError } from '#base';
-import { findVipHolder, findModule, tryHealthCheck, tryStart, type TrialOptions } from '#doctor';
+import { findVipHolder, findModule, tryHealthCheck, simulateDirectorStart, type TrialOptions } from '#doctor';
 import { behaviourChangeNote, formatImport, withoutUndefined, type ImportResult, type Note } from '#import';
 import { systemTimers } from '#kube';
 import { groupResources, readManifestPaths } from '#manifests';
@@ -49,12 +49,14 @@ export async function tryImport(
     { objects: objects.filter((object) => object !== settings), notes: [] },
     'files',
   );
-  const notes = (await tryStart(manifests, withRuntime(configuration))).map(({ object = '', message }) => {
-    const [kind, name] = object.split(/ (?:.*\/)?/);
-    const { at } =
-      objects.find(({ manifest }) => manifest.kind === kind && manifest.metadata?.name === name) ?? first;
-    return behaviourChangeNote(at, `On this host: ${message}`);
-  });
+  const notes = (await simulateDirectorStart(manifests, withRuntime(configuration))).map(
+    ({ object = '', message }) => {
+      const [kind, name] = object.split(/ (?:.*\/)?/);
+      const { at } =
+        objects.find(({ manifest }) => manifest.kind === kind && manifest.metadata?.name === name) ?? first;
+      return behaviourChangeNote(at, `On this host: ${message}`);
+    },
+  );
   // A director runs scripts only from a configuration that no untrusted user can change.
   const writeAccessProblem =
     configuration.scripts && folder !== undefined
@@ -93,7 +95,7 @@ export async function tryFirstService({
   if (type() !== 'Linux') return [];
   const { vip, servers } = service;
   const options = withRuntime(configuration);
-  const blockers = await tryStart(readText(file) ?? '', options);
+  const blockers = await simulateDirectorStart(readText(file) ?? '', options);
   const check = groupResources(readManifestPaths([file]).objects.values()).virtualServices[0]?.spec
     .healthCheck;
   const failures = await Promise.all(
@@ -104,7 +106,7 @@ export async function tryFirstService({
         : `${server.ip} fails the health check on port ${server.port}: ${why}. It gets clients once it passes.`;
     }),
   );
-  // An error is ignored here, because `tryStart` has already reported a network that cannot be read.
+  // An error is ignored here, because `simulateDirectorStart` has already reported a network that cannot be read.
   const holder = isVipKnown ? undefined : await findVipHolder(vip.ip, options).catch(ignoreLvsError);
   return [
     ...blockers.map(({ message }) => message),

@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, describe, it } from 'node:test';
-import type { View } from '../../../src/admin/ui/view.ts';
+import type { PageView } from '../../../src/admin/ui/view.ts';
 import { productFile, runProduct } from './run-product.ts';
 
 describe('lvs-operator ui', () => {
@@ -32,7 +32,7 @@ describe('lvs-operator ui', () => {
     assert.match(link, /^http:\/\/127\.0\.0\.1:\d+\/\w{32}\/\n$/);
     const get = (name: string) => fetch(link.trim() + name);
     assert.match(await (await get('page.js')).text(), /uPlot/);
-    const { gaps } = (await (await get('view.json')).json()) as View;
+    const { gaps } = (await (await get('view.json')).json()) as PageView;
     assert.ok(gaps.some(({ reason }) => reason === 'Unreadable'));
     child.kill('SIGINT');
     assert.deepEqual(await once(child, 'exit'), [0, null]);

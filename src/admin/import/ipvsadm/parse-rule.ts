@@ -48,13 +48,13 @@ const options = {
 export type Option = keyof typeof options;
 
 /** The options of one line by their long names. Several values are joined by blanks. */
-export type Rule = ReadonlyMap<Option, string>;
+export type RuleOptions = ReadonlyMap<Option, string>;
 
 const names = Object.keys(options) as Option[];
 const importHint = 'import the output of "ipvsadm -Sn"';
 
 /** Parses a line of `ipvsadm -S`, or the command that makes the same entry. @throws LvsError LVS_IMPORT_INVALID */
-export function parseRule(line: string, at: SourceLocation): Rule {
+export function parseRule(line: string, at: SourceLocation): RuleOptions {
   if (line.startsWith('IP Virtual Server version'))
     throw sourceError(at, `this is a listing of ipvsadm -L; ${importHint}`);
   const words = [...splitWords(line, at)];
@@ -69,12 +69,15 @@ export function parseRule(line: string, at: SourceLocation): Rule {
     if (name === undefined)
       throw sourceError(at, `${quote(word)} is not an option that changes the table; ${importHint}`);
     if (rule.has(name)) throw sourceError(at, `--${name} is given twice`);
-    const [, count] = options[name];
+    const [, valueCount] = options[name];
     // Short options can be joined, as in -At, and a short option can be joined with its value, as in -w5.
-    if (rest !== undefined) words.unshift(count === 0 ? `-${rest}` : rest);
+    if (rest !== undefined) words.unshift(valueCount === 0 ? `-${rest}` : rest);
     if (inlineValue !== undefined) words.unshift(inlineValue);
-    const values = words.splice(0, count === -1 ? Number(words[0]?.startsWith('-') === false) : count);
-    if (values.length < count) throw sourceError(at, `--${name} lacks its value`);
+    const values = words.splice(
+      0,
+      valueCount === -1 ? Number(words[0]?.startsWith('-') === false) : valueCount,
+    );
+    if (values.length < valueCount) throw sourceError(at, `--${name} lacks its value`);
     rule.set(name, values.join(' '));
   }
   return rule;
@@ -82,7 +85,7 @@ export function parseRule(line: string, at: SourceLocation): Rule {
 
 /** Returns which of some options the rule has. @throws LvsError LVS_IMPORT_INVALID if it has several */
 export function findOption<Name extends Option>(
-  rule: Rule,
+  rule: RuleOptions,
   choices: readonly Name[],
   at: SourceLocation,
 ): Name | undefined {

@@ -27,7 +27,7 @@ import type {
   TableServer,
   TableService,
 } from '../table/table.ts';
-import { findOption, parseRule, type Option, type Rule } from './parse-rule.ts';
+import { findOption, parseRule, type Option, type RuleOptions } from './parse-rule.ts';
 
 const protocols = { 'tcp-service': 'TCP', 'udp-service': 'UDP', 'sctp-service': 'SCTP' } as const;
 const methods = { gatewaying: 'DR', ipip: 'TUN', masquerading: 'NAT' } as const;
@@ -45,7 +45,7 @@ type ServiceKey = { readonly family: IpFamily } & (
 interface Service {
   readonly key: ServiceKey;
   readonly at: SourceLocation;
-  readonly rule: Rule;
+  readonly rule: RuleOptions;
   readonly servers: Map<string, TableServer>;
   /** The notes about servers that are left out because their host names cannot be resolved. */
   readonly unresolvedNotes: Note[];
@@ -72,30 +72,30 @@ export function readIpvsadmTable(input: ImportInput): LvsTable {
   const hint =
     'The table has no health checks, and ipvsadm -S omits thresholds. Add healthCheck and upperThreshold.';
   notes.push(...services.slice(0, 1).map(({ at }) => infoNote(at, hint)));
-  return { services, director: reader.director, notes };
+  return { services, director: reader.directorSettings, notes };
 }
 
 class RuleReader {
   readonly services = new Map<string, Service>();
   readonly notes: Note[] = [];
-  director: TableDirector | undefined;
+  directorSettings: TableDirector | undefined;
   readonly #names: NameResolver;
 
   constructor(names: NameResolver) {
     this.#names = names;
   }
 
-  apply(rule: Rule, at: SourceLocation): void {
+  apply(rule: RuleOptions, at: SourceLocation): void {
     const command = findOption(rule, [...serviceCommands, ...serverCommands, ...otherCommands], at);
     if (command === undefined) throw sourceError(at, 'the rule has no command, such as -A or -a');
     if (command === 'clear') this.services.clear();
-    else if (command === 'set') this.director = readTimeouts(rule.get('set') ?? '', at);
+    else if (command === 'set') this.directorSettings = readTimeouts(rule.get('set') ?? '', at);
     else if (command === 'start-daemon' || command === 'stop-daemon')
       this.notes.push(notImportedNote(at, 'The sync daemon. Directors with failover run it themselves.'));
     else this.#change(command, rule, at);
   }
 
-  #change(command: Option, rule: Rule, at: SourceLocation): void {
+  #change(command: Option, rule: RuleOptions, at: SourceLocation): void {
     const key = this.#readKey(rule, at);
     if (key === undefined) return;
     const id = JSON.stringify(key);
@@ -113,7 +113,7 @@ class RuleReader {
   #changeServer(
     command: Option,
     { key, servers, unresolvedNotes }: Service,
-    rule: Rule,
+    rule: RuleOptions,
     at: SourceLocation,
   ): void {
     const serverText = rule.get('real-server');
@@ -149,7 +149,7 @@ class RuleReader {
   }
 
   /** @returns undefined if the VIP is an unknown name */
-  #readKey(rule: Rule, at: SourceLocation): ServiceKey | undefined {
+  #readKey(rule: RuleOptions, at: SourceLocation): ServiceKey | undefined {
     const kind = findOption(rule, ['tcp-service', 'udp-service', 'sctp-service', 'fwmark-service'], at);
     if (kind === undefined)
       throw sourceError(at, 'the rule lacks its service (-t, -u, --sctp-service or -f)');
@@ -212,7 +212,7 @@ function readService(
     persistence,
     onePacket: rule.has('ops'),
     servers: preserveShBuckets([...servers.values()], scheduler),
-    hasLostServers: unresolvedNotes.some(changesBehaviour),
+    hasOmittedServers: unresolvedNotes.some(changesBehaviour),
     notes,
   };
 }
@@ -234,7 +234,7 @@ function preserveShBuckets(servers: readonly TableServer[], scheduler: string): 
   }));
 }
 
-function readForwarding(rule: Rule, at: SourceLocation): TableForwarding {
+function readForwarding(rule: RuleOptions, at: SourceLocation): TableForwarding {
   const method = methods[findOption(rule, ['gatewaying', 'ipip', 'masquerading'], at) ?? 'gatewaying'];
   const typeText = rule.get('tun-type') ?? 'ipip';
   const type = (['IPIP', 'GUE', 'GRE'] as const).find((tunnelType) => tunnelType.toLowerCase() === typeText);

@@ -3,13 +3,13 @@ import type { IpAddress } from '#base';
 import type { DeepPartial } from '../importer.ts';
 import { behaviourChangeNote, infoNote } from '../notes.ts';
 import { encodePath } from '../table/source-words.ts';
-import type { TableCheck } from '../table/table.ts';
+import type { SourceHealthCheck } from '../table/table.ts';
 import type { ScriptReader } from './scripts.ts';
 import { splitValues } from './shell-words.ts';
 import {
   boolean,
   integer,
-  leadingInteger,
+  integerIgnoringSuffix,
   seconds,
   text,
   type ValueReader,
@@ -39,14 +39,17 @@ export function readCheckerSettings(block: Statement, inherited: CheckerSettings
   const isHttp = block.keyword.endsWith('_GET');
   return {
     scripts: inherited.scripts,
-    alpha: block.value('alpha', boolean) ?? inherited.alpha,
-    delayLoop: block.value('delay_loop', seconds) ?? inherited.delayLoop,
-    connectTimeout: block.value('connect_timeout', seconds) ?? inherited.connectTimeout,
+    alpha: block.readValue('alpha', boolean) ?? inherited.alpha,
+    delayLoop: block.readValue('delay_loop', seconds) ?? inherited.delayLoop,
+    connectTimeout: block.readValue('connect_timeout', seconds) ?? inherited.connectTimeout,
     retry:
-      block.value(isHttp ? ['retry', 'nb_get_retry'] : 'retry', isServer ? integer(1) : leadingInteger(0)) ??
-      inherited.retry,
-    retryDelay: block.value('delay_before_retry', readRetryDelay) ?? inherited.retryDelay,
-    virtualhost: (isServer || isHttp ? block.value('virtualhost', text) : undefined) ?? inherited.virtualhost,
+      block.readValue(
+        isHttp ? ['retry', 'nb_get_retry'] : 'retry',
+        isServer ? integer(1) : integerIgnoringSuffix(0),
+      ) ?? inherited.retry,
+    retryDelay: block.readValue('delay_before_retry', readRetryDelay) ?? inherited.retryDelay,
+    virtualhost:
+      (isServer || isHttp ? block.readValue('virtualhost', text) : undefined) ?? inherited.virtualhost,
   };
 }
 
@@ -66,7 +69,7 @@ const checkers: Readonly<
   SSL_GET: readHttp,
   HTTP_GET: readHttp,
   MISC_CHECK: (block, { scripts }, server) => scripts.readCheck(block, server),
-  SMTP_CHECK: (block) => ({ smtp: { heloName: block.value('helo_name', text) } }),
+  SMTP_CHECK: (block) => ({ smtp: { heloName: block.readValue('helo_name', text) } }),
   DNS_CHECK: readDns,
   UDP_CHECK: readUdp,
   TCP_CHECK: () => ({ tcp: {} }),
@@ -79,7 +82,7 @@ const adviceForUnsupported: Readonly<Record<string, string>> = {
 };
 
 /**
- * Converts the checkers of a real_server into one health check. `skip` leaves each other checker out, with a note for
+ * Converts the checkers of a real_server into one health check. `skipWithNote` leaves each other checker out, with a note for
  * the user.
  * @param server.port the port in the real_server line. Checkers use it even with DR and TUN, which ignore it.
  */
@@ -87,14 +90,14 @@ export function readCheck(
   block: Statement,
   server: { readonly address: IpAddress; readonly port: number },
   settings: CheckerSettings,
-): TableCheck | undefined {
-  let check: TableCheck | undefined;
+): SourceHealthCheck | undefined {
+  let check: SourceHealthCheck | undefined;
   const droppedCheckers: [Statement, string][] = Object.entries(adviceForUnsupported).flatMap(
     ([keyword, advice]) => block.readAll(keyword).map((checker): [Statement, string] => [checker, advice]),
   );
-  for (const checker of Object.keys(checkers).flatMap((keyword) => block.blocks(keyword))) {
-    if (check !== undefined && isImplied(checker, check.spec, server)) {
-      checker.skip('The other check of this server connects to the same port.', infoNote);
+  for (const checker of Object.keys(checkers).flatMap((keyword) => block.readBlocks(keyword))) {
+    if (check !== undefined && isRedundantTcpCheck(checker, check.spec, server)) {
+      checker.skipWithNote('The other check of this server connects to the same port.', infoNote);
       continue;
     }
     const checkOrReason =
@@ -104,12 +107,12 @@ export function readCheck(
   }
   const effect = check === undefined ? ', which now always counts as up' : '';
   for (const [checker, advice] of droppedCheckers)
-    checker.skip(`${checker.keyword} of ${server.address}${effect}. ${advice}`);
+    checker.skipWithNote(`${checker.keyword} of ${server.address}${effect}. ${advice}`);
   return check;
 }
 
 /** Whether a TCP_CHECK adds nothing, because the chosen check connects to the same port. */
-function isImplied(
+function isRedundantTcpCheck(
   checker: Statement,
   { http, https, smtp, port }: Check,
   server: { readonly port: number },
@@ -118,7 +121,7 @@ function isImplied(
     checker.keyword === 'TCP_CHECK' &&
     (http ?? https ?? smtp) !== undefined &&
     checker.readAll('connect_ip').length === 0 &&
-    (checker.value('connect_port', leadingInteger(1, 65535)) ?? server.port) === port
+    (checker.readValue('connect_port', integerIgnoringSuffix(1, 65535)) ?? server.port) === port
   );
 }
 
@@ -129,16 +132,16 @@ function readChecker(
   inherited: CheckerSettings,
 ): Check | string | undefined {
   // In the older syntax, SMTP_CHECK has a `host` block for each address.
-  const [host, ...otherHosts] = checker.keyword === 'SMTP_CHECK' ? checker.blocks('host') : [];
-  for (const other of otherHosts) other.skip('A further host. A server has one check.');
+  const [host, ...otherHosts] = checker.keyword === 'SMTP_CHECK' ? checker.readBlocks('host') : [];
+  for (const other of otherHosts) other.skipWithNote('A further host. A server has one check.');
   const readConnectionValue = <Value>(keyword: string, read: ValueReader<Value>): Value | undefined =>
-    checker.value(keyword, read) ?? host?.value(keyword, read);
+    checker.readValue(keyword, read) ?? host?.readValue(keyword, read);
   const address = readConnectionValue('connect_ip', ([word], line) => line.address(word)) ?? server.address;
   if (address !== server.address) return `It probes ${address}, and our checks probe only the server itself.`;
   const settings = readCheckerSettings(checker, inherited);
   const probe = checkers[checker.keyword]?.(checker, settings, address);
   if (typeof probe !== 'object') return probe;
-  const port = readConnectionValue('connect_port', leadingInteger(1, 65535)) ?? server.port;
+  const port = readConnectionValue('connect_port', integerIgnoringSuffix(1, 65535)) ?? server.port;
   const interval = settings.delayLoop ?? 60;
   // These are keepalived's defaults, which depend on the kind of checker.
   const retries = settings.retry ?? (probe.script === undefined ? (probe.dns === undefined ? 1 : 3) : 0);
@@ -150,8 +153,8 @@ function readChecker(
     intervalSeconds: interval,
     timeoutSeconds:
       probe.script === undefined
-        ? (host?.value('connect_timeout', seconds) ?? settings.connectTimeout ?? 5)
-        : (checker.value('misc_timeout', seconds) ?? Math.min(interval, 60)),
+        ? (host?.readValue('connect_timeout', seconds) ?? settings.connectTimeout ?? 5)
+        : (checker.readValue('misc_timeout', seconds) ?? Math.min(interval, 60)),
     retryDelaySeconds: retries === 0 || retryDelay === interval ? undefined : retryDelay,
     successThreshold: countRecoveryIntervals(checker, probe),
     failureThreshold: retries + 1,
@@ -161,42 +164,43 @@ function readChecker(
 }
 
 /**
- * Returns how many intervals keepalived needs to bring a server back. It requests the url that failed, and then each
- * url. Without `fast_recovery`, each request takes an interval.
+ * Returns how many intervals keepalived needs to bring a server back. It first repeats the `url` that failed, and then
+ * requests every `url` of the checker. Without `fast_recovery`, each request takes an interval.
  */
 function countRecoveryIntervals(checker: Statement, { http, https }: Check): number {
   const request = http ?? https;
-  if (request === undefined || checker.value('fast_recovery', boolean) === true) return 1;
+  if (request === undefined || checker.readValue('fast_recovery', boolean) === true) return 1;
   return 2 + (request.additionalRequests?.length ?? 0);
 }
 
 function readHttp(checker: Statement, settings: CheckerSettings): Check | undefined {
-  const urls = checker.blocks('url').flatMap((url) => {
-    const path = url.value('path', text);
-    return path === undefined ? (url.ignore('This url has no path') ?? []) : { url, path };
+  const urls = checker.readBlocks('url').flatMap((url) => {
+    const path = url.readValue('path', text);
+    return path === undefined ? (url.skipLikeKeepalived('This url has no path') ?? []) : { url, path };
   });
   for (const { url } of urls.splice(maxRequests))
-    url.skip(`A further url. A check has at most ${maxRequests}.`);
+    url.skipWithNote(`A further url. A check has at most ${maxRequests}.`);
   const requests = urls.map(({ url, path }) => {
     const statuses = url.readAll('status_code').flatMap(readStatuses);
     return {
       path: encodePath(path),
-      host: url.value('virtualhost', text) ?? settings.virtualhost,
+      host: url.readValue('virtualhost', text) ?? settings.virtualhost,
       statuses: statuses.length > 0 ? [...new Set(statuses)] : ['200-299'],
       body: readBody(url, checker),
     };
   });
   // An additional request without a host inherits the host of the first request, so requests without a host come first.
   const [first, ...others] = requests.toSorted((a, b) => Number(Boolean(a.host)) - Number(Boolean(b.host)));
-  if (first === undefined) return checker.ignore(`This ${checker.keyword} has no url with a path`);
+  if (first === undefined)
+    return checker.skipLikeKeepalived(`This ${checker.keyword} has no url with a path`);
   const { host } = first;
   const additionalRequests = others.map((request) => ({
     ...request,
     host: request.host === host ? undefined : request.host,
   }));
   const http = { ...first, additionalRequests: others.length > 0 ? additionalRequests : undefined };
-  const sendsName = checker.value('enable_sni', boolean) === true;
-  const name = checker.value('sni_name', text) ?? (sendsName ? host?.replace(/:\d+$/, '') : undefined);
+  const sendsName = checker.readValue('enable_sni', boolean) === true;
+  const name = checker.readValue('sni_name', text) ?? (sendsName ? host?.replace(/:\d+$/, '') : undefined);
   // keepalived never verifies the certificate of a server.
   return checker.keyword === 'HTTP_GET'
     ? { http }
@@ -204,16 +208,16 @@ function readHttp(checker: Statement, settings: CheckerSettings): Check | undefi
 }
 
 function readBody(url: Statement, checker: Statement): Request['body'] {
-  const md5 = url.value('digest', ([word = '']) => (/^[\da-f]{32}$/i.test(word) ? word : undefined));
+  const md5 = url.readValue('digest', ([word = '']) => (/^[\da-f]{32}$/i.test(word) ? word : undefined));
   if (md5 === undefined) {
     const matches = readPattern(url);
     return matches === undefined ? undefined : { matches };
   }
   for (const line of url.readAll('regex', 'regex_options', 'regex_no_match'))
-    line.skip(`${line.keyword}. The digest already fixes the whole content.`, infoNote);
+    line.skipWithNote(`${line.keyword}. The digest already fixes the whole content.`, infoNote);
   // With HTTP/1.0, which keepalived uses by default, no server sends chunks.
   for (const line of checker.readAll('http_protocol').filter(({ words }) => words[0] === '1.1'))
-    line.skip(
+    line.skipWithNote(
       'If the server sends chunks, the digest includes their sizes. Compare it with md5sum of the body.',
       behaviourChangeNote,
     );
@@ -224,7 +228,7 @@ function readStatuses(line: Statement): readonly string[] {
   const valid = line.words.filter(
     (word) => /^[1-5]\d\d(?:-[1-5]\d\d)?$/.test(word) && word.slice(0, 3) <= word.slice(-3),
   );
-  if (valid.length < line.words.length) line.ignore('A status_code is not valid');
+  if (valid.length < line.words.length) line.skipLikeKeepalived('A status_code is not valid');
   return valid;
 }
 
@@ -236,7 +240,7 @@ const patternFlags: ReadonlyMap<string, string> = new Map([
 ]);
 
 function readPattern(url: Statement): string | undefined {
-  const pattern = url.value('regex', (_words, line) => {
+  const pattern = url.readValue('regex', (_words, line) => {
     const [word, ...others] = splitValues(line) ?? [];
     return word === '' || others.length > 0 ? undefined : word;
   });
@@ -250,25 +254,28 @@ function readPattern(url: Statement): string | undefined {
   const why = isInverse
     ? 'can only require a match'
     : `has only the options ${[...patternFlags.keys()].join(', ')}`;
-  return url.readAll('regex').at(-1)?.skip(`regex. The content is not checked, because body.matches ${why}.`);
+  return url
+    .readAll('regex')
+    .at(-1)
+    ?.skipWithNote(`regex. The content is not checked, because body.matches ${why}.`);
 }
 
 const recordTypes = ['A', 'NS', 'CNAME', 'SOA', 'MX', 'TXT', 'AAAA'] as const;
 
 function readDns(checker: Statement): Check {
-  const type = checker.value('type', ([word = ''], line) => {
+  const type = checker.readValue('type', ([word = ''], line) => {
     if (!/^(?:RRSIG|DNSKEY)$/i.test(word))
       return recordTypes.find((recordType) => recordType === word.toUpperCase());
-    return line.skip(`The dns check asks for SOA instead of ${word}.`, behaviourChangeNote);
+    return line.skipWithNote(`The dns check asks for SOA instead of ${word}.`, behaviourChangeNote);
   });
-  return { dns: { name: checker.value('name', text) ?? '.', type: type ?? 'SOA' } };
+  return { dns: { name: checker.readValue('name', text) ?? '.', type: type ?? 'SOA' } };
 }
 
 function readUdp(checker: Statement): Check {
-  const payload = checker.value('payload', (words) =>
+  const payload = checker.readValue('payload', (words) =>
     words.length > 0 ? readBytes(words, /^[\da-f]+$/i)?.join('') : undefined,
   );
-  const expected = checker.value('require_reply', (words, line) => {
+  const expected = checker.readValue('require_reply', (words, line) => {
     // In require_reply, an x matches any hex digit. Our check has no wildcards, so it looks for the longest run of
     // bytes without an x.
     const parts = readBytes(words, /^[\dxa-f]+$/i)
@@ -277,7 +284,9 @@ function readUdp(checker: Statement): Check {
       .split(' ');
     const longest = parts?.toSorted((a, b) => b.length - a.length)[0];
     if (longest === '')
-      return line.skip('require_reply without fixed bytes. A silent server passes until you set udp.expect.');
+      return line.skipWithNote(
+        'require_reply without fixed bytes. A silent server passes until you set udp.expect.',
+      );
     if (parts !== undefined && parts.length > 1)
       line.notes.push(behaviourChangeNote(line.at, 'udp.expect has only the longest part without an x.'));
     return longest;

@@ -5,7 +5,7 @@ import { behaviourChangeNote, notImportedNote, quote, infoNote, type Note } from
 import type { LvsTable, TableService } from '../table/table.ts';
 import { readSingleHostInstances } from './single-host.ts';
 import { integer, seconds, type Statement } from './statement.ts';
-import { collectNotesOnce } from './unread.ts';
+import { takeUserNotes } from './unread.ts';
 import { readVirtualRouting } from './virtual-routing.ts';
 import { readInstances } from './vrrp-instances.ts';
 
@@ -25,14 +25,14 @@ const noFailoverMessage =
  * `notImportedNote` something that is not imported, and `infoNote` only informs.
  * @param flagDirectors the addresses of `--directors`
  */
-export function readDirector(
+export function readHostSettings(
   root: Statement,
   services: readonly TableService[],
   options: Pick<Options, 'target'>,
   flagDirectors: readonly IpAddress[] | undefined,
 ): Pick<LvsTable, 'director' | 'directorVips' | 'floatingAddresses' | 'singleDirector'> {
-  const globals = root.blocks('global_defs');
-  const instances = root.blocks('vrrp_instance');
+  const globals = root.readBlocks('global_defs');
+  const instances = root.readBlocks('vrrp_instance');
   const timeoutLines = globals.flatMap((block) => block.readAll('lvs_timeouts'));
   const syncLines = [
     ...globals.flatMap((block) => block.readAll('lvs_sync_daemon')),
@@ -42,7 +42,7 @@ export function readDirector(
   const [first] = instances;
   if (first === undefined) {
     for (const line of syncLines)
-      line.skip('lvs_sync_daemon. Directors synchronize connections only with failover.');
+      line.skipWithNote('lvs_sync_daemon. Directors synchronize connections only with failover.');
     if (flagDirectors !== undefined)
       root.notes.push(infoNote(root.at, '--directors has no effect without a vrrp_instance.'));
     const at = timeoutLines[0]?.at;
@@ -61,18 +61,18 @@ export function readDirector(
       director: {
         at: first.at,
         configuration: { timeouts, virtualRouting },
-        notes: [infoNote(first.at, noFailoverMessage), ...instances.flatMap(collectNotesOnce)],
+        notes: [infoNote(first.at, noFailoverMessage), ...instances.flatMap(takeUserNotes)],
       },
     };
   }
   for (const line of syncLines)
-    line.skip(
+    line.skipWithNote(
       `${line.keyword} becomes synchronizeConnections, which chooses its own interface and ID.`,
       infoNote,
     );
 
   const notes: Note[] = [];
-  const { failover: elections, vips, floating } = readInstances(root, services, options.target);
+  const { failover: electionSettings, vips, floating } = readInstances(root, services, options.target);
   const fileDirectors = findDirectors(instances);
   const directors = options.target === 'files' ? (flagDirectors ?? fileDirectors) : undefined;
   if (directors === undefined && options.target === 'files') {
@@ -83,12 +83,12 @@ export function readDirector(
   }
   const failover = {
     directors,
-    ...elections,
+    ...electionSettings,
     advertMilliseconds: readAdvertMs(instances),
     synchronizeConnections: syncLines.length > 0,
   };
   // Routes and rules are not imported for a cluster, whose nodes have their own network configuration. Their statements
-  // stay unread, and `collectNotesOnce` reports every unread statement to the user.
+  // stay unread, and `takeUserNotes` reports every unread statement to the user.
   const virtualRouting = options.target === 'files' ? readVirtualRouting(root, failover) : undefined;
   return {
     directorVips: vips,
@@ -96,7 +96,7 @@ export function readDirector(
     director: {
       at: first.at,
       configuration: { timeouts, failover, virtualRouting },
-      notes: [...notes, ...instances.flatMap(collectNotesOnce)],
+      notes: [...notes, ...instances.flatMap(takeUserNotes)],
     },
   };
 }
@@ -113,7 +113,8 @@ function readTimeouts(lines: readonly Statement[]): Settings['timeouts'] {
     for (let index = 0; index < line.words.length; index += 2) {
       const field = fields.get(line.words[index] ?? '');
       const value = integer(0)(line.words.slice(index + 1), line);
-      if (field === undefined || value === undefined) line.ignore('A part of lvs_timeouts is not valid');
+      if (field === undefined || value === undefined)
+        line.skipLikeKeepalived('A part of lvs_timeouts is not valid');
       else if (value > maxSeconds)
         line.notes.push(behaviourChangeNote(line.at, `timeouts.${field} is ${maxSeconds}, its maximum.`));
       if (field !== undefined && value) timeouts[field] = Math.min(value, maxSeconds);
@@ -123,7 +124,7 @@ function readTimeouts(lines: readonly Statement[]): Settings['timeouts'] {
 }
 
 function readSourceAddress(instance: Statement): IpAddress | undefined {
-  return instance.value(['unicast_src_ip', 'mcast_src_ip'], ([word], line) => line.address(word));
+  return instance.readValue(['unicast_src_ip', 'mcast_src_ip'], ([word], line) => line.address(word));
 }
 
 /**
@@ -133,7 +134,7 @@ function readSourceAddress(instance: Statement): IpAddress | undefined {
 function findDirectors(instances: readonly Statement[]): readonly IpAddress[] | undefined {
   const lists = instances.map((instance) => {
     const sourceAddress = readSourceAddress(instance);
-    const peers = instance.entries('unicast_peer').map((line) => line.address(line.keyword));
+    const peers = instance.readEntries('unicast_peer').map((line) => line.address(line.keyword));
     return sourceAddress === undefined
       ? []
       : [...new Set([sourceAddress, ...peers])].toSorted(compareIpAddresses);
@@ -157,7 +158,7 @@ export function readDirectorsFlag({ target, flags }: Options): readonly IpAddres
 
 function readAdvertMs(instances: readonly Statement[]): number {
   const shortest = instances.reduce(
-    (min, instance) => Math.min(min, instance.value('advert_int', seconds) ?? 1),
+    (min, instance) => Math.min(min, instance.readValue('advert_int', seconds) ?? 1),
     Infinity,
   );
   const ms = Math.min(Math.max(Math.round(shortest * 100) * 10, 10), 40_950);

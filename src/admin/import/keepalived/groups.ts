@@ -15,7 +15,7 @@ export type Selector =
   | { readonly addresses: readonly IpAddress[]; readonly port: number }
   | { readonly mark: number; readonly family: IpFamily | undefined };
 
-const maxRange = 4096;
+const maxRangeAddresses = 4096;
 
 export const ipFamilies: ReadonlyMap<string | undefined, IpFamily> = new Map([
   ['inet', 'IPv4'],
@@ -48,8 +48,11 @@ function readRange(line: Statement, word: string): readonly IpAddress[] {
   else if (family === 'IPv4' && integer(0, 255)([end], line) !== undefined)
     last = (first & ~0xffn) | BigInt(end);
   else if (family === 'IPv6' && /^[\da-f]{1,4}$/i.test(end)) last = (first & ~0xffffn) | BigInt(`0x${end}`);
-  if (last < first || last - first >= maxRange)
-    throw sourceError(line.at, `${quote(word)} is not a range or network of 1 to ${maxRange} addresses`);
+  if (last < first || last - first >= maxRangeAddresses)
+    throw sourceError(
+      line.at,
+      `${quote(word)} is not a range or network of 1 to ${maxRangeAddresses} addresses`,
+    );
   return Array.from({ length: Number(last - first) + 1 }, (_, index) =>
     ipFromBigInt(first + BigInt(index), family),
   );

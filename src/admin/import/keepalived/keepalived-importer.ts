@@ -2,11 +2,11 @@ import type { ImportInput, Importer } from '../importer.ts';
 import { convertTable } from '../table/convert-table.ts';
 import { iptablesFlag, readFirewallMarks } from '../table/firewall-marks.ts';
 import type { LvsTable } from '../table/table.ts';
-import { readDirector, readDirectorsFlag } from './director.ts';
+import { readHostSettings, readDirectorsFlag } from './director.ts';
 import { Preprocessor } from './preprocessor.ts';
 import { ScriptReader } from './scripts.ts';
 import { parseStatements } from './statement.ts';
-import { collectNotesOnce } from './unread.ts';
+import { takeUserNotes } from './unread.ts';
 import { readVirtualServers } from './virtual-servers.ts';
 
 export const keepalivedImporter: Importer = {
@@ -38,11 +38,11 @@ function readKeepalivedTable(input: ImportInput): LvsTable {
   const services = readVirtualServers(root, marks, scripts);
   const directors = readDirectorsFlag(input);
   if (directors?.length !== 1) scripts.readVrrp(root, services);
-  const hostSettings = readDirector(root, services, input, directors);
+  const hostSettings = readHostSettings(root, services, input, directors);
   return scripts.list.addTo({
     services,
     ...hostSettings,
-    notes: [...preprocessor.notes, ...collectNotesOnce(root)],
+    notes: [...preprocessor.notes, ...takeUserNotes(root)],
   });
 }
 

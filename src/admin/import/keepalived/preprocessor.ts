@@ -22,8 +22,8 @@ const maxLineLength = 1024;
 /** How deeply includes and parameters may nest. */
 const maxDepth = 32;
 /**
- * keepalived reads only the leading digits of these values, so a non-ASCII space after them is harmless. See
- * `leadingInteger`.
+ * Matches the lines of whose value keepalived reads only the leading digits. A non-ASCII space after those digits is
+ * harmless.
  */
 const endsWithLeadingInteger =
   /^[ \t]*(?:weight|[ul]threshold|quorum|hysteresis|connect_port|nb_get_retry|rise|fall)[ \t]+\d+\s*$/;

@@ -1,8 +1,8 @@
 import { sourceError, type SourceLocation } from '../notes.ts';
 
 /**
- * keepalived reads a line that begins with `~SEQ` or `~LST` several times, like a loop. A round has the values of the
- * loop's parameters for one such reading.
+ * keepalived reads a line that begins with `~SEQ` or `~LST` several times, like a loop. A round is one iteration, with
+ * the name and value of each loop variable.
  */
 type Round = readonly (readonly [name: string, value: string])[];
 

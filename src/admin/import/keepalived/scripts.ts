@@ -11,7 +11,7 @@ import { TrackingReader } from './tracking.ts';
 import { readPriority } from './vrrp-instances.ts';
 
 /** Selects the VIP, port or real server for whose events a hook runs. */
-type Filter = Omit<DeepPartial<HookSpec>, 'script' | 'events'>;
+type HookFilter = Omit<DeepPartial<HookSpec>, 'script' | 'events'>;
 
 interface CommandOptions {
   /**
@@ -47,7 +47,7 @@ export class ScriptReader {
   constructor(root: Statement, { target, files }: Pick<ImportInput, 'target' | 'files'>) {
     this.list = new ScriptList(target);
     this.#checkForKeepalivedStop = createKeepalivedStopCheck(files);
-    const userLines = root.blocks('global_defs').flatMap((block) => block.readAll('script_user'));
+    const userLines = root.readBlocks('global_defs').flatMap((block) => block.readAll('script_user'));
     const users = files.read('/etc/passwd');
     const defaultUser = users.ok && /^keepalived_script:/m.test(users.text) ? 'keepalived_script' : 'root';
     this.#defaultAccount = userLines.at(-1)?.words ?? [defaultUser];
@@ -59,7 +59,7 @@ export class ScriptReader {
    */
   readCheck(checker: Statement, server: IpAddress): DeepPartial<HealthCheckSpec> | string | undefined {
     const [line] = checker.readAll('misc_path');
-    if (line === undefined) return checker.ignore('This MISC_CHECK has no misc_path');
+    if (line === undefined) return checker.skipLikeKeepalived('This MISC_CHECK has no misc_path');
     const account = checker.readAll('user').at(-1)?.words ?? [];
     const declared = this.#declare(line, {
       account,
@@ -80,7 +80,7 @@ export class ScriptReader {
       ...(first?.port && { port: first.port, protocol: first.protocol }),
     };
     this.#readHooks(block, { quorum_up: ['QuorumUp'], quorum_down: ['QuorumDown'] }, filter);
-    const servers = Map.groupBy(block.blocks('real_server'), (line) => line.address(line.words[0]));
+    const servers = Map.groupBy(block.readBlocks('real_server'), (line) => line.address(line.words[0]));
     for (const [rip, lines] of servers)
       for (const line of lines) {
         const ripPort = (lines.length > 1 && line.port(line.words[1])) || undefined;
@@ -95,13 +95,13 @@ export class ScriptReader {
   /** Reads the notify scripts and tracking of VRRP instances and sync groups. */
   readVrrp(root: Statement, services: readonly TableService[]): void {
     const served = new Set(services.flatMap(({ addresses }) => addresses));
-    const instances = root.blocks('vrrp_instance');
-    const groups = instances.length === 0 ? [] : root.blocks('vrrp_sync_group');
+    const instances = root.readBlocks('vrrp_instance');
+    const groups = instances.length === 0 ? [] : root.readBlocks('vrrp_sync_group');
     const tracking = new TrackingReader(root, this.list, (line, block) =>
       this.#declare(line, { account: block.readAll('user').at(-1)?.words ?? [], name: block.words[0] }),
     );
     const membersOf = (group: Statement): readonly Statement[] => {
-      const names = group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
+      const names = group.readEntries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
       return instances.filter(({ words }) => names.includes(words[0] ?? ''));
     };
     for (const block of [...instances, ...groups]) {
@@ -111,12 +111,13 @@ export class ScriptReader {
         ? [block, ...(group === undefined ? [] : membersOf(group))]
         : membersOf(block);
       const addresses = members
-        .flatMap((member) => member.entries('virtual_ipaddress', 'virtual_ipaddress_excluded'))
+        .flatMap((member) => member.readEntries('virtual_ipaddress', 'virtual_ipaddress_excluded'))
         .flatMap(({ keyword }) => tryParseIpAddress(keyword.replace(/\/.*/, '')) ?? []);
       if (addresses.length === 0) {
         // Directors elect no master without an address.
         const why = `The scripts of ${quote(block.words[0] ?? '')}, which has no address.`;
-        for (const line of block.readAll('notify', 'track_script', ...Object.keys(vrrpHooks))) line.skip(why);
+        for (const line of block.readAll('notify', 'track_script', ...Object.keys(vrrpHooks)))
+          line.skipWithNote(why);
         continue;
       }
       // A hook selects its VRRP instance by a VIP. A gateway address of NAT servers cannot select one, so the address
@@ -135,20 +136,21 @@ export class ScriptReader {
   #readHooks(
     block: Statement,
     keywords: Readonly<Record<string, readonly HookEvent[]>>,
-    filter: Filter,
+    filter: HookFilter,
     extraArguments: readonly string[] = [],
   ): void {
     for (const [keyword, events] of Object.entries(keywords)) {
       const [line, ...others] = block.readAll(keyword);
       if (line === undefined) continue;
-      for (const other of others) other.skip(`keepalived too runs only the first ${keyword}.`, infoNote);
+      for (const other of others)
+        other.skipWithNote(`keepalived too runs only the first ${keyword}.`, infoNote);
       const { rip } = filter;
       const edit = (command: readonly string[]) => [
         ...(rip ? replaceServerAddress(command, rip) : command),
         ...extraArguments,
       ];
       const declared = this.#declare(line, { edit });
-      if (declared.name === undefined) line.skip(`${keyword}. ${declared.why}`);
+      if (declared.name === undefined) line.skipWithNote(`${keyword}. ${declared.why}`);
       else this.list.hooks.push({ script: declared.name, events, ...filter, timeoutSeconds });
     }
   }

@@ -28,13 +28,13 @@ export function readSingleHostInstances(
   host: IpAddress,
 ): Omit<ImportedInstances, 'failover'> {
   skipFailover(root);
-  const [seen, globals] = [new Set<IpAddress>(), root.blocks('global_defs')];
+  const [seenAddresses, globals] = [new Set<IpAddress>(), root.readBlocks('global_defs')];
   const addresses = root
-    .blocks('vrrp_instance')
-    .flatMap((block) => readInstance(block, seen, globals).addresses);
+    .readBlocks('vrrp_instance')
+    .flatMap((block) => readInstance(block, seenAddresses, globals).addresses);
   const ips = addresses.flatMap(({ line, ip, device = '' }) => {
     if (isInCidr(ip, linkLocal))
-      return line.skip(`${ip}. Add link-local addresses to the host itself.`) ?? [];
+      return line.skipWithNote(`${ip}. Add link-local addresses to the host itself.`) ?? [];
     const prefixLength = ipFamily(ip) === 'IPv4' ? 24 : 64;
     const message =
       `If ${quote(device)} has no address in the subnet of ${ip}, list that subnet in its uplinks[].cidrs. ` +
@@ -50,18 +50,22 @@ export function readSingleHostInstances(
 
 /** Leaves out the statements that only matter for failover, each with a note for the user. */
 function skipFailover(root: Statement): void {
-  const vrrpBlocks = [root, ...root.blocks('vrrp_instance', 'vrrp_sync_group')];
+  const vrrpBlocks = [root, ...root.readBlocks('vrrp_instance', 'vrrp_sync_group')];
   for (const line of vrrpBlocks.flatMap(({ children = [] }) => children)) {
     if (stateKeywords.test(line.keyword))
-      line.skip(`${line.keyword}. A director without failover has no VRRP state, and keeps its addresses.`);
+      line.skipWithNote(
+        `${line.keyword}. A director without failover has no VRRP state, and keeps its addresses.`,
+      );
     else if (line.keyword.startsWith('use_vmac'))
-      line.skip('use_vmac. VIPs use the MAC address of their interface.');
+      line.skipWithNote('use_vmac. VIPs use the MAC address of their interface.');
     else if (line.keyword === 'unicast_peer')
-      line.skip('unicast_peer. If a peer still runs, both hold the addresses.');
+      line.skipWithNote('unicast_peer. If a peer still runs, both hold the addresses.');
   }
   // Reading the members marks them as read, so that they get no note as unknown keywords.
-  for (const group of root.blocks('vrrp_sync_group')) group.entries('group');
-  for (const line of [...vrrpBlocks, ...root.blocks('global_defs')].flatMap(({ children = [] }) => children))
+  for (const group of root.readBlocks('vrrp_sync_group')) group.readEntries('group');
+  for (const line of [...vrrpBlocks, ...root.readBlocks('global_defs')].flatMap(
+    ({ children = [] }) => children,
+  ))
     if (electionKeywords.test(line.keyword))
-      line.skip(`${line.keyword} is not needed without failover.`, infoNote);
+      line.skipWithNote(`${line.keyword} is not needed without failover.`, infoNote);
 }

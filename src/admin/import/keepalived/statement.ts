@@ -49,7 +49,7 @@ export class Statement {
   }
 
   /** Like `readAll`, for keywords that need a block. @throws LvsError LVS_IMPORT_INVALID */
-  blocks(...keywords: readonly string[]): readonly Statement[] {
+  readBlocks(...keywords: readonly string[]): readonly Statement[] {
     const found = this.readAll(...keywords);
     const withoutBlock = found.find(({ children }) => children === undefined);
     if (withoutBlock !== undefined)
@@ -58,25 +58,25 @@ export class Statement {
   }
 
   /** Returns the lines of the blocks that list values instead of keywords. */
-  entries(...keywords: readonly string[]): readonly Statement[] {
-    const entries = this.blocks(...keywords).flatMap(({ children = [] }) => children);
+  readEntries(...keywords: readonly string[]): readonly Statement[] {
+    const entries = this.readBlocks(...keywords).flatMap(({ children = [] }) => children);
     for (const entry of entries) if (entry.state === 'unread') entry.state = 'read';
     return entries;
   }
 
   /** Returns the last valid value of a keyword or its aliases. keepalived logs an invalid one, and goes on. */
-  value<Value>(keywords: string | readonly string[], read: ValueReader<Value>): Value | undefined {
+  readValue<Value>(keywords: string | readonly string[], read: ValueReader<Value>): Value | undefined {
     let last: Value | undefined;
     for (const child of this.readAll(...[keywords].flat())) {
       const value = read(child.words, child);
       if (value !== undefined) last = value;
-      else child.ignore(`${child.keyword} ${quote(child.words.join(' '))} is not valid`);
+      else child.skipLikeKeepalived(`${child.keyword} ${quote(child.words.join(' '))} is not valid`);
     }
     return last;
   }
 
   /** Leaves the statement out, with all of its block, and records a note about that. */
-  skip(
+  skipWithNote(
     message: string,
     makeNote: (at: SourceLocation, message: string) => Note = notImportedNote,
   ): undefined {
@@ -89,8 +89,8 @@ export class Statement {
    * Leaves out a statement that keepalived ignores too, so its note only informs.
    * @param why the first half of a sentence
    */
-  ignore(why: string): undefined {
-    return this.skip(`${why}, so keepalived ignores it too.`, infoNote);
+  skipLikeKeepalived(why: string): undefined {
+    return this.skipWithNote(`${why}, so keepalived ignores it too.`, infoNote);
   }
 
   /**
@@ -125,16 +125,18 @@ export function integer(min: number, max = 2 ** 32 - 1): ValueReader<number> {
     /^\+?\d+$/.test(word) && Number(word) >= min && Number(word) <= max ? Number(word) : undefined;
 }
 
-/** For some keywords, keepalived only warns of what follows the digits, as in `weight 5;`. */
-export function leadingInteger(min: number, max?: number): ValueReader<number> {
+/**
+ * Reads an integer and ignores what follows its digits, as in `weight 5;`. For some keywords, keepalived only warns of
+ * such a suffix.
+ */
+export function integerIgnoringSuffix(min: number, max?: number): ValueReader<number> {
   return ([word = ''], line) => integer(min, max)([/^\+?\d+/.exec(word)?.[0] ?? ''], line);
 }
 
 export const seconds: ValueReader<number> = ([word = ''], { at, keyword, notes }) => {
   const [, number, unit] = /^(\d*\.?\d+)(s|;|)$/.exec(word) ?? [];
   if (!(Number(number) > 0)) return undefined;
-  // With a suffix, as in `5s` or `5;`, keepalived logs an error, but then uses the digits at the wrong scale. A note of
-  // the kind `changed` tells the user that the manifests behave differently here.
+  // With a suffix, as in `5s` or `5;`, keepalived logs an error, but then uses the digits at the wrong scale.
   if (unit !== '')
     notes.push(
       behaviourChangeNote(at, `${keyword} ${quote(word)} is read as ${number} s. keepalived misreads it.`),

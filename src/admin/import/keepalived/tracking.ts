@@ -3,10 +3,10 @@ import type { IpAddress } from '#base';
 import type { DeepPartial } from '../importer.ts';
 import { behaviourChangeNote, infoNote } from '../notes.ts';
 import type { ScriptDeclaration, ScriptList } from '../table/script-list.ts';
-import { leadingInteger, seconds, text, type ValueReader, type Statement } from './statement.ts';
+import { integerIgnoringSuffix, seconds, text, type ValueReader, type Statement } from './statement.ts';
 import { readPriority } from './vrrp-instances.ts';
 
-type Tracked = DeepPartial<TrackedScriptSpec>;
+type ImportedTrackedScript = DeepPartial<TrackedScriptSpec>;
 
 /** A vrrp_instance or vrrp_sync_group that tracks scripts, processes or interfaces. */
 export interface Tracker {
@@ -22,8 +22,8 @@ export interface Tracker {
 const maxThreshold = 100;
 const maxWeight = 253;
 
-const threshold: ValueReader<number> = (words, line) => {
-  const count = leadingInteger(1)(words, line);
+const readThreshold: ValueReader<number> = (words, line) => {
+  const count = integerIgnoringSuffix(1)(words, line);
   if (count === undefined || count <= maxThreshold) return count;
   line.notes.push(
     behaviourChangeNote(line.at, `${line.keyword} is ${maxThreshold} instead of ${count}, its maximum.`),
@@ -36,7 +36,7 @@ const threshold: ValueReader<number> = (words, line) => {
  * small command that tests it.
  */
 export class TrackingReader {
-  readonly #list: ScriptList;
+  readonly #scripts: ScriptList;
   readonly #declare: (line: Statement, block: Statement) => ScriptDeclaration;
   readonly #definitions: readonly Statement[];
   readonly #used = new Set<Statement>();
@@ -47,9 +47,9 @@ export class TrackingReader {
     list: ScriptList,
     declare: (line: Statement, block: Statement) => ScriptDeclaration,
   ) {
-    this.#list = list;
+    this.#scripts = list;
     this.#declare = declare;
-    this.#definitions = root.blocks('vrrp_script', 'vrrp_track_process');
+    this.#definitions = root.readBlocks('vrrp_script', 'vrrp_track_process');
   }
 
   read(tracker: Tracker): void {
@@ -57,57 +57,57 @@ export class TrackingReader {
       ['track_script', 'vrrp_script'],
       ['track_process', 'vrrp_track_process'],
     ] as const)
-      for (const entry of tracker.block.entries(keyword)) {
+      for (const entry of tracker.block.readEntries(keyword)) {
         const block = this.#definitions.find(
           (definition) => definition.keyword === kind && definition.words[0] === entry.keyword,
         );
-        if (block === undefined) entry.ignore(`No ${kind} has this name`);
+        if (block === undefined) entry.skipLikeKeepalived(`No ${kind} has this name`);
         else this.#readTrackedDefinition(entry, block, tracker);
       }
-    for (const entry of tracker.block.entries('track_interface')) this.#readInterface(entry, tracker);
+    for (const entry of tracker.block.readEntries('track_interface')) this.#readInterface(entry, tracker);
   }
 
   noteUnused(): void {
     for (const block of this.#definitions)
-      if (!this.#used.has(block)) block.ignore(`No vrrp_instance tracks this ${block.keyword}`);
+      if (!this.#used.has(block)) block.skipLikeKeepalived(`No vrrp_instance tracks this ${block.keyword}`);
   }
 
   #readTrackedDefinition(entry: Statement, block: Statement, tracker: Tracker): void {
     const weighting = readWeight([...(block.readAll('weight').at(-1)?.words ?? [])], entry.words);
     if (weighting.weight !== 0 && (isAddressOwner(tracker) || ignoresWeights(tracker)))
-      return entry.ignore('This has a weight, in a sync group or with priority 255');
+      return entry.skipLikeKeepalived('This has a weight, in a sync group or with priority 255');
     this.#used.add(block);
     const test = block.keyword === 'vrrp_script' ? this.#readScript(block) : this.#readProcess(block);
-    if (test !== undefined) this.#list.tracked.push({ ...test, vip: tracker.vip, ...weighting });
+    if (test !== undefined) this.#scripts.tracked.push({ ...test, vip: tracker.vip, ...weighting });
   }
 
-  #readScript(block: Statement): Tracked | undefined {
+  #readScript(block: Statement): ImportedTrackedScript | undefined {
     const [line] = block.readAll('script');
-    if (line === undefined) return block.ignore('This vrrp_script has no script');
+    if (line === undefined) return block.skipLikeKeepalived('This vrrp_script has no script');
     const declared = this.#declare(line, block);
-    if (declared.name === undefined) return block.skip(`vrrp_script. ${declared.why}`);
-    const interval = toWholeSeconds(block.value('interval', seconds));
+    if (declared.name === undefined) return block.skipWithNote(`vrrp_script. ${declared.why}`);
+    const interval = toWholeSeconds(block.readValue('interval', seconds));
     return {
       script: declared.name,
       initiallyFailed: block.readAll('init_fail').length > 0 || undefined,
       intervalSeconds: interval,
-      timeoutSeconds: toWholeSeconds(block.value('timeout', seconds)) ?? interval ?? 1,
-      successThreshold: block.value('rise', threshold),
-      failureThreshold: block.value('fall', threshold),
+      timeoutSeconds: toWholeSeconds(block.readValue('timeout', seconds)) ?? interval ?? 1,
+      successThreshold: block.readValue('rise', readThreshold),
+      failureThreshold: block.readValue('fall', readThreshold),
     };
   }
 
-  #readProcess(block: Statement): Tracked | undefined {
+  #readProcess(block: Statement): ImportedTrackedScript | undefined {
     const [name = '', ...extraWords] = block.readAll('process').at(-1)?.words ?? block.words;
     const conditions = block.readAll('quorum', 'quorum_max', 'full_command', 'param_match');
     const isPlain = conditions.every(({ keyword, words }) => keyword === 'quorum' && words[0] === '1');
     const declared: ScriptDeclaration =
       isPlain && extraWords.length === 0 && /^\w[-\w]{0,14}$/.test(name)
-        ? this.#list.declare({ at: block.at, command: ['pgrep', '-x', name], user: 'nobody' }, name)
+        ? this.#scripts.declare({ at: block.at, command: ['pgrep', '-x', name], user: 'nobody' }, name)
         : { why: 'Only a plain name is imported. Write a script, and list it in trackedScripts.' };
-    if (declared.name === undefined) return block.skip(`vrrp_track_process. ${declared.why}`);
+    if (declared.name === undefined) return block.skipWithNote(`vrrp_track_process. ${declared.why}`);
     const thresholdOf = (keyword: string): number | undefined => {
-      const delay = toWholeSeconds(block.value(['delay', keyword], seconds));
+      const delay = toWholeSeconds(block.readValue(['delay', keyword], seconds));
       return delay && Math.min(delay + 1, maxThreshold);
     };
     return {
@@ -120,13 +120,14 @@ export class TrackingReader {
   #readInterface(entry: Statement, tracker: Tracker): void {
     const { at, keyword: device, words } = entry;
     const { weight, reverse } = readWeight([], words);
-    if (weight !== 0 && isAddressOwner(tracker)) return entry.ignore('This has a weight, with priority 255');
+    if (weight !== 0 && isAddressOwner(tracker))
+      return entry.skipLikeKeepalived('This has a weight, with priority 255');
     if (!reverse && tracker.members.some((member) => listDevices(member).includes(device)))
-      return entry.skip('Directors watch the links that have VIPs or gateway addresses.', infoNote);
+      return entry.skipWithNote('Directors watch the links that have VIPs or gateway addresses.', infoNote);
     const command = ['grep', '-qx', '1', `/sys/class/net/${device}/carrier`];
-    const declared = this.#list.declare({ at, command, user: 'nobody' }, `link-${device}`);
-    if (declared.name === undefined) return entry.skip(`track_interface. ${declared.why}`);
-    this.#list.tracked.push({
+    const declared = this.#scripts.declare({ at, command, user: 'nobody' }, `link-${device}`);
+    if (declared.name === undefined) return entry.skipWithNote(`track_interface. ${declared.why}`);
+    this.#scripts.tracked.push({
       script: declared.name,
       vip: tracker.vip,
       weight: ignoresWeights(tracker) ? 0 : weight,
@@ -140,8 +141,9 @@ function toWholeSeconds(value: number | undefined): number | undefined {
 }
 
 /**
- * Reads the weight of something tracked, and converts keepalived's `reverse`. In keepalived, `reverse` flips the sign
- * of a weight, but the weight still applies on the same result. Only with weight 0 does it invert the result.
+ * Reads the weight of a tracked script, process or interface, and converts keepalived's `reverse`. In keepalived,
+ * `reverse` flips the sign of a weight, but the weight still applies on the same result. Only with weight 0 does
+ * `reverse` invert the result.
  * @param defined the words after `weight` in the definition
  * @param listed the words after the name where it is tracked, which take precedence
  */
@@ -175,7 +177,7 @@ function ignoresWeights({ group }: Tracker): boolean {
 
 function listDevices(instance: Statement): readonly (string | undefined)[] {
   const devices = instance
-    .entries('virtual_ipaddress', 'virtual_ipaddress_excluded')
+    .readEntries('virtual_ipaddress', 'virtual_ipaddress_excluded')
     .map(({ words }) => words.find((_word, index) => words[index - 1] === 'dev'));
-  return [instance.value('interface', text), ...devices];
+  return [instance.readValue('interface', text), ...devices];
 }

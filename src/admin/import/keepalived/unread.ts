@@ -197,7 +197,7 @@ export const keywordAdvice: readonly KeywordAdvice[] = [
  * Returns the notes for the user of a block and of all blocks in it, and adds notes for the statements that the
  * importer has not read. It marks the block as done, so that a later call does not return them again.
  */
-export function collectNotesOnce(block: Statement): readonly Note[] {
+export function takeUserNotes(block: Statement): readonly Note[] {
   const notes = block.notes.splice(0);
   if (block.state === 'skipped') return notes;
   block.state = 'skipped';
@@ -218,20 +218,20 @@ export function collectNotesOnce(block: Statement): readonly Note[] {
   return [
     ...notes,
     ...unreadNotes,
-    ...children.filter(({ state }) => state !== 'unread').flatMap(collectNotesOnce),
+    ...children.filter(({ state }) => state !== 'unread').flatMap(takeUserNotes),
   ];
 }
 
 /**
- * Returns the note for a keyword that keepalived does not know either. keepalived logs it and goes on, but does not
- * skip its block: it reads the contents as part of the enclosing block.
+ * Returns the note for a keyword that keepalived does not know either. keepalived logs the keyword and goes on. If a
+ * block follows, keepalived reads its contents as part of the enclosing block.
  */
 function describeUnknown({ at, keyword, children }: Statement, parent: Statement): Note {
   // Only a plain word is quoted in the note, because other text may be the rest of a broken line with a password.
   const name = /^[A-Za-z][A-Za-z_-]*$/.test(keyword) ? quote(keyword) : 'This';
   const isOutside = parent.keyword === '';
   const fact = `${name} is not a keyword ${isOutside ? 'outside a block' : `in ${quote(parent.keyword)}`}`;
-  if (children === undefined || (isOutside && !children.some(hasSection)))
+  if (children === undefined || (isOutside && !children.some(hasTopLevelBlock)))
     return infoNote(at, `${fact}, so keepalived ignores it too.`);
   const effect = isOutside
     ? 'reads the blocks in it, so it may serve more'
@@ -240,9 +240,9 @@ function describeUnknown({ at, keyword, children }: Statement, parent: Statement
 }
 
 /** Whether a statement is or contains one of keepalived's top-level blocks. */
-function hasSection({ keyword, children }: Statement): boolean {
+function hasTopLevelBlock({ keyword, children }: Statement): boolean {
   return (
     children !== undefined &&
-    (/^(?:vrrp_|virtual_server|static_|global_defs)/.test(keyword) || children.some(hasSection))
+    (/^(?:vrrp_|virtual_server|static_|global_defs)/.test(keyword) || children.some(hasTopLevelBlock))
   );
 }

@@ -11,7 +11,7 @@ const firstRulePriority = 16_384;
  * Addresses from the director's failover settings. `adoptAddresses` are the VIPs that it takes over from keepalived,
  * and `gatewayAddresses` the default gateways of NAT servers.
  */
-type Addresses = Partial<
+type FailoverAddresses = Partial<
   Record<'adoptAddresses' | 'gatewayAddresses' | 'directors', readonly IpAddress[] | undefined>
 >;
 
@@ -22,7 +22,7 @@ type Addresses = Partial<
  */
 export function readVirtualRouting(
   root: Statement,
-  { adoptAddresses, gatewayAddresses = [], directors = [] }: Addresses,
+  { adoptAddresses, gatewayAddresses = [], directors = [] }: FailoverAddresses,
 ): readonly VirtualRoutingSpec[] | undefined {
   const adopted = new Set(adoptAddresses);
   const nextPriority = { IPv4: firstRulePriority, IPv6: firstRulePriority };
@@ -32,7 +32,7 @@ export function readVirtualRouting(
   };
   const listAdopted = (instance: Statement) =>
     listAddresses(instance, [...directors, ...gatewayAddresses]).filter(({ vip }) => adopted.has(vip));
-  const specs = root.blocks('vrrp_instance').flatMap((instance): VirtualRoutingSpec[] => {
+  const specs = root.readBlocks('vrrp_instance').flatMap((instance): VirtualRoutingSpec[] => {
     const instanceAddresses = listAdopted(instance);
     const vip = (instanceAddresses[0] ?? listSyncGroupMembers(root, instance).flatMap(listAdopted)[0])?.vip;
     if (vip === undefined) return [];
@@ -54,7 +54,7 @@ export function readVirtualRouting(
  * @param connected addresses in subnets that every director has anyway
  */
 function listAddresses(instance: Statement, connected: readonly IpAddress[]): readonly VirtualRoutingSpec[] {
-  return instance.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').map((line) => {
+  return instance.readEntries('virtual_ipaddress', 'virtual_ipaddress_excluded').map((line) => {
     const vip = line.address(line.keyword);
     const prefixLength = Number(/\/(\d+)$/.exec(line.keyword)?.[1]);
     const hasSubnet = prefixLength > 0 && prefixLength < ipBits(ipFamily(vip));
@@ -67,18 +67,18 @@ function listAddresses(instance: Statement, connected: readonly IpAddress[]): re
 /** Lists the instances in the same sync group. */
 function listSyncGroupMembers(root: Statement, { words: [name = ''] }: Statement): readonly Statement[] {
   const names = root
-    .blocks('vrrp_sync_group')
-    .map((group) => group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]))
+    .readBlocks('vrrp_sync_group')
+    .map((group) => group.readEntries('group').flatMap(({ keyword, words }) => [keyword, ...words]))
     .find((members) => members.includes(name));
-  return root.blocks('vrrp_instance').filter(({ words }) => names?.includes(words[0] ?? ''));
+  return root.readBlocks('vrrp_instance').filter(({ words }) => names?.includes(words[0] ?? ''));
 }
 
 function readLines(instance: Statement, kind: 'route' | 'rule'): readonly string[] {
-  return instance.entries(`virtual_${kind}s`).flatMap((line) => {
+  return instance.readEntries(`virtual_${kind}s`).flatMap((line) => {
     const words = [line.keyword, ...line.words].filter((word) => word !== 'no_track');
     if (words.every((word) => /^[\w:][\w.:/-]*$/.test(word) && !/^(?:or|track_group)$/.test(word)))
       return words.map((word) => (word === 'default6' ? '::/0' : word)).join(' ');
-    line.skip(
+    line.skipWithNote(
       `This ${kind} is not in the syntax of ip-${kind}(8). Rewrite it, and list it in virtualRouting.`,
     );
     return [];

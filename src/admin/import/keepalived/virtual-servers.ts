@@ -4,7 +4,7 @@ import type { DeepPartial } from '../importer.ts';
 import { behaviourChangeNote, notImportedNote, quote, infoNote, sourceError, type Note } from '../notes.ts';
 import type { FirewallMarks } from '../table/firewall-marks.ts';
 import { formatServiceAddresses } from '../table/importable-service.ts';
-import { settingsKey } from '../table/merge-services.ts';
+import { serializeSettings } from '../table/merge-services.ts';
 import { failedServersMessage } from '../table/running-host.ts';
 import type {
   TableDestination,
@@ -16,8 +16,15 @@ import type {
 import { readCheck, readCheckerSettings } from './checkers.ts';
 import { ipFamilies, readSelector, type Selector } from './groups.ts';
 import type { ScriptReader } from './scripts.ts';
-import { boolean, integer, leadingInteger, text, type ValueReader, type Statement } from './statement.ts';
-import { collectNotesOnce } from './unread.ts';
+import {
+  boolean,
+  integer,
+  integerIgnoringSuffix,
+  text,
+  type ValueReader,
+  type Statement,
+} from './statement.ts';
+import { takeUserNotes } from './unread.ts';
 
 const defaultPersistenceSeconds = 360;
 const maxWeight = 2 ** 31 - 1;
@@ -40,7 +47,7 @@ export function readVirtualServers(
   marks: FirewallMarks,
   scripts: ScriptReader,
 ): readonly TableService[] {
-  const groups = Map.groupBy(root.blocks('virtual_server_group'), ({ words }) => words[0]);
+  const groups = Map.groupBy(root.readBlocks('virtual_server_group'), ({ words }) => words[0]);
   const unused = new Set([...groups.values()].flat());
   let entries = 0;
   const countEntries = (line: Statement, selector: Selector, serverCount: number): Selector => {
@@ -49,17 +56,17 @@ export function readVirtualServers(
       throw sourceError(line.at, `the table has more than ${maxEntries} entries; import it in parts`);
     return selector;
   };
-  const services = root.blocks('virtual_server').flatMap((block) => {
-    const serverCount = block.blocks('real_server').length;
+  const services = root.readBlocks('virtual_server').flatMap((block) => {
+    const serverCount = block.readBlocks('real_server').length;
     const name = `virtual_server ${quote(block.words.join(' '))}`;
     if (block.words[0] !== 'group') {
       const selector = countEntries(block, readSelector(block, block.words), serverCount);
       if (serverCount > 0) return readVirtualServer(block, [selector], marks, scripts);
     }
-    if (serverCount === 0) return block.ignore(`${name} has no real_server`) ?? [];
+    if (serverCount === 0) return block.skipLikeKeepalived(`${name} has no real_server`) ?? [];
     const [group] = groups.get(block.words[1]) ?? [];
     if (group?.children?.[0] === undefined)
-      return block.ignore(`${name} names no group with addresses`) ?? [];
+      return block.skipLikeKeepalived(`${name} names no group with addresses`) ?? [];
     unused.delete(group);
     const selectors = group.children.map((line) => {
       line.state = 'read';
@@ -67,7 +74,8 @@ export function readVirtualServers(
     });
     return readVirtualServer(block, selectors, marks, scripts);
   });
-  for (const group of unused) group.skip('No virtual_server uses this virtual_server_group.', infoNote);
+  for (const group of unused)
+    group.skipWithNote('No virtual_server uses this virtual_server_group.', infoNote);
   return joinDuplicates(services);
 }
 
@@ -78,19 +86,20 @@ function readVirtualServer(
   scripts: ScriptReader,
 ): readonly TableService[] {
   const sourceNat = readFullNat(block);
-  const forwarding = block.value(['lb_kind', 'lvs_method'], readForwarding) ?? { method: 'NAT' };
+  const forwarding = block.readValue(['lb_kind', 'lvs_method'], readForwarding) ?? { method: 'NAT' };
   const scheduler =
-    block.value(['lb_algo', 'lvs_sched'], ([word]) => schedulerNames.find((name) => name === word)) ?? 'wlc';
+    block.readValue(['lb_algo', 'lvs_sched'], ([word]) => schedulerNames.find((name) => name === word)) ??
+    'wlc';
   const servers = readRealServers(block, forwarding, scripts);
   const sorryServer = readSorryServer(block, forwarding);
   const [family = 'IPv4', otherFamily] = new Set(servers.map(({ address }) => ipFamily(address)));
   const markFamily =
-    block.value('ip_family', ([word]) => ipFamilies.get(word)) ?? (otherFamily ? 'IPv4' : family);
+    block.readValue('ip_family', ([word]) => ipFamilies.get(word)) ?? (otherFamily ? 'IPv4' : family);
   const traffic = readTraffic(block, selectors, markFamily, marks);
   const hasAllPorts = selectors.some((selector) => 'port' in selector && selector.port === 0);
   const settings = {
     at: block.at,
-    name: block.value('snmp_name', text) ?? (block.words[0] === 'group' ? block.words[1] : undefined),
+    name: block.readValue('snmp_name', text) ?? (block.words[0] === 'group' ? block.words[1] : undefined),
     scheduler,
     schedulerFlags: readSchedulerFlags(block, scheduler),
     persistence:
@@ -116,7 +125,7 @@ function readVirtualServer(
   // A note tells the user of a difference from keepalived, and is printed above its service. If the block gives no
   // service, its notes are printed with those of the whole file.
   if (traffic.length === 0) block.state = 'skipped';
-  return traffic.map((part) => ({ ...settings, ...part, notes: collectNotesOnce(block) }));
+  return traffic.map((part) => ({ ...settings, ...part, notes: takeUserNotes(block) }));
 }
 
 /**
@@ -126,7 +135,7 @@ function readVirtualServer(
 function readFullNat(block: Statement): true | undefined {
   const line = block.readAll('lb_kind', 'lvs_method').at(-1);
   if (line === undefined || !/^F(?:ULL)?NAT$/.test(line.words[0] ?? '')) return undefined;
-  line.skip(
+  line.skipWithNote(
     'FULLNAT becomes sourceNAT. Servers see an address of the director, and get no TOA option.',
     infoNote,
   );
@@ -138,9 +147,10 @@ function readFullNat(block: Statement): true | undefined {
  * deleting it.
  */
 function hasInhibitOnFailure(block: Statement): boolean {
-  const read = (statement: Statement): boolean | undefined => statement.value('inhibit_on_failure', boolean);
+  const read = (statement: Statement): boolean | undefined =>
+    statement.readValue('inhibit_on_failure', boolean);
   const inherited = read(block);
-  return block.blocks('real_server').some((server) => (read(server) ?? inherited) === true);
+  return block.readBlocks('real_server').some((server) => (read(server) ?? inherited) === true);
 }
 
 /**
@@ -153,7 +163,7 @@ function readTraffic(
   family: IpFamily,
   marks: FirewallMarks,
 ): readonly Traffic[] {
-  const writtenProtocol = block.value('protocol', ([word]) =>
+  const writtenProtocol = block.readValue('protocol', ([word]) =>
     (['TCP', 'UDP', 'SCTP'] as const).find((name) => name === word?.toUpperCase()),
   );
   const addressSelectors = selectors.filter((selector) => 'port' in selector);
@@ -186,39 +196,39 @@ function readRealServers(
   scripts: ScriptReader,
 ): readonly TableServer[] {
   const settings = readCheckerSettings(block, { scripts });
-  const weight = block.value('weight', leadingInteger(1, maxWeight)) ?? 1;
+  const weight = block.readValue('weight', integerIgnoringSuffix(1, maxWeight)) ?? 1;
   // `hasInhibitOnFailure` evaluates this keyword only in some cases. Reading it here keeps it from being reported as unknown.
   block.readAll('inhibit_on_failure');
   const servers = new Map<string, TableServer>();
-  for (const line of block.blocks('real_server')) {
+  for (const line of block.readBlocks('real_server')) {
     const endpoint = { address: line.address(line.words[0]), port: line.port(line.words[1]) };
     const server = {
       at: line.at,
       ...endpoint,
-      forwarding: line.value('lvs_method', readForwarding) ?? forwarding,
-      weight: line.value('weight', leadingInteger(0, maxWeight)) ?? weight,
-      upperThreshold: line.value('uthreshold', leadingInteger(0)),
-      lowerThreshold: line.value('lthreshold', leadingInteger(0)),
+      forwarding: line.readValue('lvs_method', readForwarding) ?? forwarding,
+      weight: line.readValue('weight', integerIgnoringSuffix(0, maxWeight)) ?? weight,
+      upperThreshold: line.readValue('uthreshold', integerIgnoringSuffix(0)),
+      lowerThreshold: line.readValue('lthreshold', integerIgnoringSuffix(0)),
       check: readCheck(line, endpoint, readCheckerSettings(line, settings)),
     };
     const key = `${endpoint.address} ${endpoint.port}`;
     line.readAll('inhibit_on_failure');
-    if (servers.has(key)) line.ignore(`real_server ${key} is listed again`);
+    if (servers.has(key)) line.skipLikeKeepalived(`real_server ${key} is listed again`);
     else servers.set(key, server);
   }
   return [...servers.values()];
 }
 
 function readSorryServer(block: Statement, forwarding: TableForwarding): TableDestination | undefined {
-  const sorryForwarding = block.value('sorry_server_lvs_method', readForwarding);
-  const server = block.value('sorry_server', ([address, port], line) => ({
+  const sorryForwarding = block.readValue('sorry_server_lvs_method', readForwarding);
+  const server = block.readValue('sorry_server', ([address, port], line) => ({
     at: line.at,
     address: line.address(address),
     port: line.port(port),
     forwarding: sorryForwarding ?? forwarding,
   }));
   for (const line of block.readAll('sorry_server_inhibit'))
-    line.skip(
+    line.skipWithNote(
       `Directors list ${server?.address ?? 'a sorry server'} only while it is needed or has connections.`,
       infoNote,
     );
@@ -240,7 +250,7 @@ const readForwarding: ValueReader<TableForwarding> = ([word, ...options], line) 
     type === 'GUE' || checksum === 'None' || (type === 'GRE' && checksum === 'Checksum');
   if (type !== undefined && isChecksumValid && (type === 'GUE') === (port !== undefined))
     return { method, tunnel: { type, port, checksum } };
-  line.skip('The tunnel options are not valid, so keepalived uses IPIP too.', infoNote);
+  line.skipWithNote('The tunnel options are not valid, so keepalived uses IPIP too.', infoNote);
   return { method };
 };
 
@@ -266,13 +276,13 @@ function readSchedulerFlags(block: Statement, scheduler: SchedulerName): readonl
       !(isNumber || keyword.startsWith(scheduler))
     )
       return (
-        line.skip(
+        line.skipWithNote(
           `${keyword} of ${quote(block.words.join(' '))} has no effect with ${scheduler}.`,
           infoNote,
         ) ?? []
       );
     if (!isNumber && !lines.slice(0, index).some(({ words }) => words[0] === scheduler))
-      return line.ignore(`${keyword} stands before the scheduler`) ?? [];
+      return line.skipLikeKeepalived(`${keyword} stands before the scheduler`) ?? [];
     return [`${scheduler}-${/-(?:1|fallback)$/.test(keyword) ? 'fallback' : 'port'}`];
   });
   return [...new Set(flags)];
@@ -281,10 +291,10 @@ function readSchedulerFlags(block: Statement, scheduler: SchedulerName): readonl
 function readPersistence(block: Statement): DeepPartial<Persistence> | undefined {
   // Many files have `persistence_timeout 0`. keepalived rejects that value, which leaves persistence off, as the
   // authors meant.
-  const timeout = block.value('persistence_timeout', (words, line) =>
+  const timeout = block.readValue('persistence_timeout', (words, line) =>
     words.length === 0 ? defaultPersistenceSeconds : integer(0, 31 * 24 * 3600)(words, line),
   );
-  const prefix = block.value('persistence_granularity', readGranularity);
+  const prefix = block.readValue('persistence_granularity', readGranularity);
   if (!timeout && prefix === undefined) return undefined;
   return { timeoutSeconds: timeout || defaultPersistenceSeconds, ...prefix };
 }
@@ -303,8 +313,8 @@ function readQuorum(
   hasSorryServer: boolean,
 ): TableService['quorum'] {
   const total = servers.reduce((sum, { weight }) => sum + weight, 0);
-  const minimum = Math.min(block.value('quorum', leadingInteger(1)) ?? 1, total);
-  const hysteresis = Math.min(block.value('hysteresis', leadingInteger(0)) ?? 0, minimum - 1);
+  const minimum = Math.min(block.readValue('quorum', integerIgnoringSuffix(1)) ?? 1, total);
+  const hysteresis = Math.min(block.readValue('hysteresis', integerIgnoringSuffix(0)) ?? 0, minimum - 1);
   if (minimum <= 1) return undefined;
   if (!hasSorryServer) {
     const message =
@@ -319,7 +329,8 @@ function joinDuplicates(services: readonly TableService[]): readonly TableServic
   const groups = Map.groupBy(services, ({ addresses, ports }) => JSON.stringify([addresses, ports]));
   return [...groups.values()].flatMap(([first, ...others]) => {
     if (first === undefined || others.length === 0) return first ?? [];
-    const settingsOf = (service: TableService): string => settingsKey({ ...service, servers: undefined });
+    const settingsOf = (service: TableService): string =>
+      serializeSettings({ ...service, servers: undefined });
     const notes = others.flatMap((other): Note[] => [
       ...other.notes,
       (settingsOf(other) === settingsOf(first) ? infoNote : notImportedNote)(
@@ -329,7 +340,7 @@ function joinDuplicates(services: readonly TableService[]): readonly TableServic
     ]);
     const servers = Map.groupBy(
       [first, ...others].flatMap((service) => service.servers),
-      settingsKey,
+      serializeSettings,
     );
     return [
       {

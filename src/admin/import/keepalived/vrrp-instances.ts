@@ -48,8 +48,8 @@ export function readInstances(
   target: ImportInput['target'],
 ): ImportedInstances {
   const seen = new Set<IpAddress>();
-  const globals = root.blocks('global_defs');
-  const instances = root.blocks('vrrp_instance').map((block) => readInstance(block, seen, globals));
+  const globals = root.readBlocks('global_defs');
+  const instances = root.readBlocks('vrrp_instance').map((block) => readInstance(block, seen, globals));
   const served = new Set(services.flatMap(({ addresses }) => addresses));
   const addresses = instances.flatMap((instance) => instance.addresses);
   const unserved = addresses.filter(({ ip }) => !served.has(ip));
@@ -62,7 +62,7 @@ export function readInstances(
   const groups = groupInstances(root, instances, gateways, natVips);
   const [firstId, ...otherIds] = chooseRouterIds(instances, groups.length);
   const adopted = [...vips.map(({ ip }) => ip), ...gateways];
-  if (target === 'cluster') noteCluster(groups);
+  if (target === 'cluster') noteClusterLimitations(groups);
   return {
     vips: vips.flatMap(({ ip }) => (served.has(ip) ? ip : [])),
     floating: vips.flatMap(({ ip }) => (served.has(ip) ? [] : ip)),
@@ -71,7 +71,7 @@ export function readInstances(
       virtualRouterId: firstId === defaultFailover().virtualRouterId ? undefined : firstId,
       ...(target === 'files' &&
         adopted.length > 0 && {
-          ...describeElections(groups, otherIds),
+          ...toElectionSettings(groups, otherIds),
           adoptAddresses: adopted,
           interfaces: listInterfaces(vips),
         }),
@@ -84,7 +84,8 @@ const readPreemptDelay: ValueReader<number> = ([word = '']) =>
 
 export function readPriority(instance: Statement): number {
   return (
-    instance.value('priority', integer(1, 255)) ?? (instance.value('state', text) === 'MASTER' ? 255 : 100)
+    instance.readValue('priority', integer(1, 255)) ??
+    (instance.readValue('state', text) === 'MASTER' ? 255 : 100)
   );
 }
 
@@ -96,7 +97,7 @@ export function readPriority(instance: Statement): number {
 function readStrictMode(block: Statement, globals: readonly Statement[]): boolean {
   const findGlobal = (keyword: string): Statement | undefined =>
     globals.flatMap((globalDefs) => globalDefs.readAll(keyword)).at(-1);
-  const isStrict = block.value('strict_mode', boolean) ?? findGlobal('vrrp_strict') !== undefined;
+  const isStrict = block.readValue('strict_mode', boolean) ?? findGlobal('vrrp_strict') !== undefined;
   const isVersion3 = (block.readAll('version').at(-1) ?? findGlobal('vrrp_version'))?.words[0] === '3';
   const acceptKeyword = block.readAll('accept', 'no_accept').at(-1)?.keyword;
   const accepts = readPriority(block) === 255 || !isStrict || (acceptKeyword === 'accept' && isVersion3);
@@ -119,23 +120,23 @@ export function readInstance(
   globals: readonly Statement[],
 ): Instance {
   // keepalived clears nopreempt and preempt_delay in an instance that starts as master.
-  const isMaster = block.value('state', text) === 'MASTER';
+  const isMaster = block.readValue('state', text) === 'MASTER';
   const mayPreempt = block.readAll('preempt', 'nopreempt').at(-1)?.keyword !== 'nopreempt';
-  const delaySeconds = block.value('preempt_delay', readPreemptDelay) ?? 0;
+  const delaySeconds = block.readValue('preempt_delay', readPreemptDelay) ?? 0;
   const priority = readPriority(block);
   const isStrict = readStrictMode(block, globals);
-  const ownDevice = block.value('interface', text);
-  const addresses = block.entries('virtual_ipaddress', 'virtual_ipaddress_excluded').flatMap((line) => {
+  const ownDevice = block.readValue('interface', text);
+  const addresses = block.readEntries('virtual_ipaddress', 'virtual_ipaddress_excluded').flatMap((line) => {
     const ip = line.address(line.keyword);
     const device = line.words.find((_word, index) => line.words[index - 1] === 'dev');
-    noteOptions(line, ip, device);
+    noteDroppedAddressOptions(line, ip, device);
     if (seen.has(ip)) return [];
     seen.add(ip);
     return { line, ip, device: device ?? ownDevice };
   });
   return {
     block,
-    id: block.value('virtual_router_id', integer(1, 255)) ?? 0,
+    id: block.readValue('virtual_router_id', integer(1, 255)) ?? 0,
     addresses,
     priority: Math.min(priority, 254),
     preempts: isMaster || mayPreempt || priority === 255,
@@ -143,7 +144,11 @@ export function readInstance(
   };
 }
 
-function noteOptions({ at, words, notes }: Statement, ip: IpAddress, device: string | undefined): void {
+function noteDroppedAddressOptions(
+  { at, words, notes }: Statement,
+  ip: IpAddress,
+  device: string | undefined,
+): void {
   if (tryParseIpAddress(words[0]?.replace(/\/.*/, '') ?? '') !== undefined)
     notes.push(
       infoNote(at, `The addresses after ${ip} are left out. keepalived too reads one from each line.`),
@@ -181,7 +186,7 @@ function selectGateways(
     candidates.length === allAddresses.length ? [] : candidates.slice(0, maxGateways).map(({ ip }) => ip);
   for (const { line, ip } of unserved)
     if (isInCidr(ip, linkLocal) && !gateways.includes(ip))
-      line.skip(
+      line.skipWithNote(
         `${ip}. Directors hold at most ${maxGateways} link-local addresses, and only beside another address.`,
       );
   return gateways;
@@ -204,8 +209,8 @@ function groupInstances(
     const joined = groups.filter((group) => group.some(isMember));
     groups = [...groups.filter((group) => !joined.includes(group)), joined.flat()];
   };
-  for (const group of root.blocks('vrrp_sync_group')) {
-    const names = group.entries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
+  for (const group of root.readBlocks('vrrp_sync_group')) {
+    const names = group.readEntries('group').flatMap(({ keyword, words }) => [keyword, ...words]);
     join(({ block }) => names.includes(block.words[0] ?? ''));
   }
   const routable = gateways.filter((ip) => !isInCidr(ip, linkLocal));
@@ -223,8 +228,8 @@ function groupInstances(
 }
 
 /**
- * Joined groups follow the instance with the lowest ID. Adds a note to each group that loses its own priority or
- * preemption settings by that.
+ * When groups are joined, the settings of the instance with the lowest ID apply. Adds a note to each group that thereby
+ * loses its own priority or preemption settings.
  */
 function noteLostPriorities(groups: readonly (readonly Instance[])[]): void {
   const [first, ...others] = groups
@@ -233,7 +238,7 @@ function noteLostPriorities(groups: readonly (readonly Instance[])[]): void {
   if (first === undefined) return;
   for (const other of others)
     if ((['priority', 'preempts', 'delaySeconds'] as const).some((field) => other[field] !== first[field]))
-      noteJoined(other.block, first, 'NAT needs a VIP and its gateway on one director.');
+      noteJoinedInstance(other.block, first, 'NAT needs a VIP and its gateway on one director.');
 }
 
 /**
@@ -254,7 +259,7 @@ function chooseRouterIds(instances: readonly Instance[], groupCount: number): re
     ids.push(id);
   }
   for (const line of instances[0]?.block.readAll('virtual_router_id') ?? [])
-    line.skip(
+    line.skipWithNote(
       `Directors use virtual router ID ${ids.join(', ')}, so that they can start while this keepalived runs.`,
       infoNote,
     );
@@ -265,7 +270,7 @@ function chooseRouterIds(instances: readonly Instance[], groupCount: number): re
  * Returns the failover settings for the groups. The first group gives the top-level priority, and each further one
  * becomes an entry of `instances`.
  */
-function describeElections([main, ...others]: readonly Group[], ids: readonly number[]): Failover {
+function toElectionSettings([main, ...others]: readonly Group[], ids: readonly number[]): Failover {
   if (main === undefined) return {};
   const [first] = main;
   const preempting = [main, ...others].map(([leader]) => leader).filter(({ preempts }) => preempts);
@@ -278,7 +283,7 @@ function describeElections([main, ...others]: readonly Group[], ids: readonly nu
       ),
     );
   for (const [{ block }] of others.slice(ids.length))
-    noteJoined(block, first, 'No further instance is possible.');
+    noteJoinedInstance(block, first, 'No further instance is possible.');
   first.block.notes.push(
     infoNote(first.block.at, "The priority is this host's. Import the file of each host for that host."),
   );
@@ -302,17 +307,17 @@ function describeElections([main, ...others]: readonly Group[], ids: readonly nu
  * Adds notes about the priorities and separate masters that a cluster cannot import. All its directors have one
  * configuration, so only an AddressPool can name preferred directors.
  */
-function noteCluster([main, ...others]: readonly Group[]): void {
+function noteClusterLimitations([main, ...others]: readonly Group[]): void {
   if (main === undefined) return;
   const [first] = main;
   const message =
     'A director that returns does not take the VIPs back. For that, set announce.l2.preferredNodes.';
   if (first.preempts) first.block.notes.push(behaviourChangeNote(first.block.at, message));
   for (const [{ block }] of others)
-    noteJoined(block, first, 'announce.l2.spread or preferredNodes divides them.');
+    noteJoinedInstance(block, first, 'announce.l2.spread or preferredNodes divides them.');
 }
 
-function noteJoined({ at, notes }: Statement, { block }: Instance, advice: string): void {
+function noteJoinedInstance({ at, notes }: Statement, { block }: Instance, advice: string): void {
   const name = quote(block.words[0] ?? '');
   notes.push(
     behaviourChangeNote(at, `The addresses of this instance move together with those of ${name}. ${advice}`),

@@ -46,7 +46,7 @@ const virtualKeywords = new Set(
 const alertsReason = 'directors have metrics and alerts for Prometheus';
 const noLoginReason = 'health checks do not log in';
 /** For each keyword that is not imported, the nearest replacement. */
-const droppedKeywords: Readonly<Record<string, string>> = {
+const replacementsByKeyword: Readonly<Record<string, string>> = {
   execute: 'Import that configuration too.',
   maintenancedir: 'Set "state: Drained" in the RealServer instead.',
 };
@@ -114,8 +114,8 @@ function parseDirective(line: string, at: SourceLocation): Directive {
 }
 
 function noteUnused({ at, keyword }: Directive): Note {
-  if (Object.hasOwn(droppedKeywords, keyword))
-    return notImportedNote(at, `${keyword}. ${droppedKeywords[keyword]}`);
+  if (Object.hasOwn(replacementsByKeyword, keyword))
+    return notImportedNote(at, `${keyword}. ${replacementsByKeyword[keyword]}`);
   if (Object.hasOwn(needlessKeywords, keyword))
     return infoNote(at, `${keyword} is not needed: ${needlessKeywords[keyword]}.`);
   const why = /^virtual6?$/.test(keyword) ? 'must not be indented' : 'is not a keyword of ldirectord';

@@ -4,7 +4,7 @@ import type { DeepPartial } from '../importer.ts';
 import { behaviourChangeNote, notImportedNote, infoNote, type Note, type SourceLocation } from '../notes.ts';
 import type { ScriptDeclaration, ScriptList } from '../table/script-list.ts';
 import { encodePath, readNumber, splitEndpoint } from '../table/source-words.ts';
-import type { TableCheck } from '../table/table.ts';
+import type { SourceHealthCheck } from '../table/table.ts';
 import { readChoice, type Settings } from './parse-sections.ts';
 
 type Check = DeepPartial<HealthCheckSpec>;
@@ -83,7 +83,7 @@ export function readCheck(
   virtual: CheckedService,
   server: CheckedServer,
   notes: Note[],
-): TableCheck | undefined {
+): SourceHealthCheck | undefined {
   const { settings, globals } = virtual;
   const type = readCheckType(settings);
   const service =
@@ -100,7 +100,7 @@ export function readCheck(
       : type === 'ping'
         ? { icmp: {} }
         : type.startsWith('external')
-          ? readExternal(type === 'external', { ...virtual, at }, server, notes)
+          ? readExternalCheck(type === 'external', { ...virtual, at }, server, notes)
           : reachabilityCheck(virtual);
   const number = (keyword: string): number | undefined => readSetting([settings, globals], [keyword])?.value;
   const isPing = probe.icmp !== undefined;
@@ -138,7 +138,7 @@ function readTimes({ settings, globals }: CheckedService, negotiates: boolean, n
 }
 
 /** ldirectord runs the program as root, with the virtual and the real address and port as arguments. */
-function readExternal(
+function readExternalCheck(
   isProgram: boolean,
   virtual: CheckedService,
   server: CheckedServer,
@@ -188,7 +188,7 @@ function readNegotiation(
     return reachabilityCheck(virtual);
   }
   if (service === 'simpletcp') {
-    const [sent, expected] = [request.replaceAll(String.raw`\n`, '\n'), toLiteral(receive)].map((text) =>
+    const [sent, expected] = [request.replaceAll(String.raw`\n`, '\n'), literalTextOf(receive)].map((text) =>
       text ? { text } : undefined,
     );
     if (expected === undefined)
@@ -218,7 +218,7 @@ function readHttp(
     notes.push(
       behaviourChangeNote(at, `The check of ${address} asks that server, and not the host in its URL.`),
     );
-  const contains = toLiteral(receive);
+  const contains = literalTextOf(receive);
   const http = {
     method: readChoice(settings.get('httpmethod'), ['GET', 'HEAD']),
     path: `/${encodePath(target)}`,
@@ -251,7 +251,7 @@ function readDnsQuery(request: string, receive: string, noteChange: (message: st
 }
 
 /** Returns the text that a Perl pattern matches, or undefined if the pattern is more than literal text. */
-function toLiteral(pattern: string): string | undefined {
+function literalTextOf(pattern: string): string | undefined {
   return /[$()*+.?[\\^{|]/.test(pattern.replaceAll(/\\\W/g, ''))
     ? undefined
     : pattern.replaceAll(/\\(\W)/g, '$1');

@@ -32,7 +32,11 @@ const methods = { gate: 'DR', masq: 'NAT', ipip: 'TUN' } as const;
 /** The limit of real servers. It is needed because one short line can name a whole network. */
 const maxServers = 50_000;
 
-/** Returns the table that ldirectord 4 makes while all servers are up. @throws LvsError LVS_IMPORT_INVALID */
+/**
+ * Reads an ldirectord configuration, and returns the IPVS table that ldirectord 4 would program while all servers are
+ * up.
+ * @throws LvsError LVS_IMPORT_INVALID
+ */
 export function readLdirectordTable(input: ImportInput): LvsTable {
   const { globals, virtuals, notes } = parseSections(input.file);
   const marks = readFirewallMarks(input);
@@ -58,7 +62,7 @@ class VirtualSectionReader {
   readonly #names: NameResolver;
   readonly #marks: FirewallMarks;
   readonly #scripts: ScriptList;
-  readonly #seen = new Map<string, SourceLocation>();
+  readonly #seenServices = new Map<string, SourceLocation>();
   #serverCount = 0;
 
   constructor(globals: Settings, names: NameResolver, marks: FirewallMarks, scripts: ScriptList) {
@@ -86,9 +90,9 @@ class VirtualSectionReader {
       return undefined;
     }
     const id = isFirewallMark ? `${family} ${head.value}` : JSON.stringify(traffic);
-    const earlier = this.#seen.get(id);
+    const earlier = this.#seenServices.get(id);
     if (earlier !== undefined) throw sourceError(at, `line ${earlier.line} has this virtual service already`);
-    this.#seen.set(id, at);
+    this.#seenServices.set(id, at);
 
     const isUdp = traffic.ports.every(({ protocol }) => protocol === 'UDP');
     const virtual = {
@@ -117,7 +121,7 @@ class VirtualSectionReader {
       ...traffic,
       isGrouped: isFirewallMark,
       deletesFailedServers,
-      hasLostServers: !isOff && reals.length > 0 && servers.length === 0,
+      hasOmittedServers: !isOff && reals.length > 0 && servers.length === 0,
       ...readScheduling(section, family, notes),
       onePacket: readChoice(settings.get('ops'), ['yes', 'no']) === 'yes' && isUdp && !isFirewallMark,
       // A later line for the same server replaces the earlier one.
@@ -134,7 +138,10 @@ class VirtualSectionReader {
     };
   }
 
-  /** ldirectord appends `start` or `stop`, the virtual service and its protocol, and gives the line to a shell. */
+  /**
+   * Imports `fallbackcommand` as two hooks. ldirectord appends `start` or `stop`, the virtual service and its protocol
+   * to the command, and gives the line to a shell.
+   */
   #readFallbackCommand(
     { settings, host, port, isUdp }: CheckedService,
     vip: IpAddress | undefined,
@@ -152,7 +159,6 @@ class VirtualSectionReader {
       const line = `${value} ${word} ${host}:${port} ${/^\d+$/.test(host) ? 'fwm' : protocol.toLowerCase()}`;
       const command = /^[\w/.:,=@+ -]+$/.test(line) ? line.split(/ +/) : ['/bin/sh', '-c', line];
       const declared = this.#scripts.declare({ at, command, user: 'root' });
-      // A dropped note tells the user that the manifests lack this part of the source.
       if (declared.name === undefined) notes.push(notImportedNote(at, `fallbackcommand. ${declared.why}`));
       else this.#scripts.hooks.push({ script: declared.name, events: [event], ...filter });
     }

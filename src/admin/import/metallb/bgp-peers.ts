@@ -60,7 +60,7 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
     connectRetrySeconds: fields.seconds('connectTime'),
     passwordSecretRef: convertPassword(peer, fields, notes),
     bfd: convertBfd(fields, profiles, notes),
-    nodeSelector: convertNodes(fields, notes),
+    nodeSelector: convertNodeSelectors(fields, notes),
   };
   if (spec.bfd !== undefined && spec.asn === spec.localASN && spec.multihop === undefined) {
     const message =
@@ -73,8 +73,8 @@ function convertPeer(peer: NamedSpec, profiles: readonly NamedSpec[]): ImportedO
       "This peer runs on each director's own host. It must accept the host's address as the next hop.";
     notes.push(behaviourChangeNote(fields.get('peerAddress').at, message));
   }
-  // `noteUnread` tells the user of each field that was not converted, unless it has the value in the second argument.
-  // MetalLB ignores disableMP.
+  // `noteUnread` returns a note for each field that was not converted. Its second argument has values that need no
+  // note. MetalLB ignores disableMP.
   notes.push(...fields.noteUnread(peerAdvice, { disableMP: true }));
   return { manifest: { apiVersion, kind: 'BGPPeer', metadata: { name }, spec }, at, notes };
 }
@@ -86,13 +86,15 @@ function convertPassword(peer: NamedSpec, fields: BgpFields, notes: Note[]): obj
   if (!isInSecret && !password.isSet) return undefined;
   const secretNamespace = secret.get('namespace');
   const metalLbNamespace = peer.namespace ?? defaultMetalLbNamespace;
-  const origin = secretNamespace.isSet ? secretNamespace.text() : metalLbNamespace;
-  const namespace = [metalLbNamespace, defaultMetalLbNamespace].includes(origin) ? directorNamespace : origin;
+  const originalNamespace = secretNamespace.isSet ? secretNamespace.text() : metalLbNamespace;
+  const namespace = [metalLbNamespace, defaultMetalLbNamespace].includes(originalNamespace)
+    ? directorNamespace
+    : originalNamespace;
   const name = isInSecret ? secret.get('name').text() : `bgp-${peer.name}`;
   const secretStep =
-    namespace === origin
-      ? `Keep the Secret ${origin}/${name}`
-      : `Copy the Secret ${origin}/${name} to the namespace ${namespace}`;
+    namespace === originalNamespace
+      ? `Keep the Secret ${originalNamespace}/${name}`
+      : `Copy the Secret ${originalNamespace}/${name} to the namespace ${namespace}`;
   const step = isInSecret
     ? secretStep
     : `The password is not copied. Put it into the key "password" of a Secret ${namespace}/${name}`;
@@ -125,7 +127,7 @@ function convertBfd(peer: BgpFields, profiles: readonly NamedSpec[], notes: Note
   return bfd;
 }
 
-function convertNodes(fields: BgpFields, notes: Note[]): object | undefined {
+function convertNodeSelectors(fields: BgpFields, notes: Note[]): object | undefined {
   const field = fields.get('nodeSelectors');
   if (!field.isSet) return undefined;
   const selector = uniteSelectors(readSelectors(field));

@@ -18,16 +18,13 @@ const advice = {
   serviceSelectors: 'All VIPs of a pool are announced. Give the other Services a pool of their own.',
 };
 
-/**
- * Reads how a BGP advertisement announces its pools, and returns notes about the fields that are not imported.
- * @param known the fields that the caller reads itself
- */
+/** Reads how a BGP advertisement announces its pools, and returns notes about the fields that are not imported. */
 export function readRoute(
   spec: Field,
-  known: readonly string[] = [],
+  keysReadByCaller: readonly string[] = [],
 ): { readonly route: Route; readonly notes: readonly Note[] } {
   const fields = new BgpFields(spec);
-  for (const key of known) fields.get(key);
+  for (const key of keysReadByCaller) fields.get(key);
   const route = {
     peers: fields.get('peers').texts(),
     communities: fields.get('communities').items(),
@@ -58,7 +55,8 @@ export function convertRoutes(
   const communities = [...new Set(attributes.flatMap(([routeCommunities]) => routeCommunities))];
   const preferences = [...new Set(routes.flatMap(({ localPreference }) => localPreference ?? []))];
   const goesToAllPeers = routes.length === 0 || routes.some(({ peers }) => peers.length === 0);
-  const differ = (parts: readonly unknown[]): boolean => parts.some((part) => !isEqualJson(part, parts[0]));
+  const areDifferent = (parts: readonly unknown[]): boolean =>
+    parts.some((part) => !isEqualJson(part, parts[0]));
   const peerNames = [...new Set(routes.flatMap(({ peers }) => peers))];
   const peerFamilies = allPeers
     .filter(({ name }) => goesToAllPeers || peerNames.includes(name))
@@ -74,7 +72,8 @@ export function convertRoutes(
       `The ${missingFamily} addresses of the pool are not announced, because a session carries one IP family. Add a BGPPeer with the router's ${missingFamily} address.`,
     allPeers.length === 0 &&
       'No peer is in this file. Create a BGPPeer, or run your own speaker (docs/guides/bgp.md).',
-    (preferences.length > 1 || (differ(routes.map(({ peers }) => peers.toSorted())) && differ(attributes))) &&
+    (preferences.length > 1 ||
+      (areDifferent(routes.map(({ peers }) => peers.toSorted())) && areDifferent(attributes))) &&
       'All peers of a pool get the same communities and local preference, so its advertisements are merged.',
   ];
   return {

@@ -44,7 +44,7 @@ export interface Advertisement {
   /** A node must match one of them to announce. If the list is empty, all nodes announce. */
   readonly nodeSelectors: readonly LabelSelector[];
   /** MetalLB's `preferredNodeSelectors`. */
-  readonly preferences: readonly { readonly weight: number; readonly selector: LabelSelector }[];
+  readonly preferredNodeSelectors: readonly { readonly weight: number; readonly selector: LabelSelector }[];
   /** If there is none, MetalLB announces on all interfaces. */
   readonly interfaces?: readonly { readonly name: string; readonly at: SourceLocation }[];
   /** Empty for L2. */

@@ -77,7 +77,7 @@ export class Field {
   }
 
   /** Returns a note for the user about each field of this mapping whose key is not in `known`. */
-  noteUnknown(known: readonly string[]): readonly Note[] {
+  notesForUnknownFields(known: readonly string[]): readonly Note[] {
     return this.fields()
       .filter(({ key }) => !known.includes(key))
       .map(({ at, key }) =>
@@ -106,17 +106,17 @@ export class Field {
 
 /**
  * Returns the documents of a text.
- * @param place turns a line of the text into a place in its file
+ * @param locateLine turns a line of the text into a place in its file
  */
-export function readFields(text: string, place: (line: number) => SourceLocation): readonly Field[] {
+export function readFields(text: string, locateLine: (line: number) => SourceLocation): readonly Field[] {
   const read = readYamlDocuments(text);
   if (!read.ok) {
     // The parser quotes what it cannot read, such as a password that begins with "!" or "*".
     const hasPassword = /password["']?\s*:/i.test(text.split('\n', read.line).at(-1) ?? '');
     throw sourceError(
-      place(read.line),
+      locateLine(read.line),
       hasPassword ? 'not valid YAML: put the password in single quotes' : read.message,
     );
   }
-  return read.documents.map(({ value, lineOf }) => new Field(value, [], (path) => place(lineOf(path))));
+  return read.documents.map(({ value, lineOf }) => new Field(value, [], (path) => locateLine(lineOf(path))));
 }

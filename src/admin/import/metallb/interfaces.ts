@@ -21,7 +21,7 @@ export interface AdvertisedPool {
  */
 export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[] {
   const notes: Note[] = [];
-  const listed = new Map<string, readonly IpAddress[]>();
+  const addressesByInterface = new Map<string, readonly IpAddress[]>();
   let firstAt: SourceLocation | undefined;
   for (const { name: pool, ranges, advertisements } of pools) {
     const interfaces = advertisements.flatMap((advertisement) => advertisement.interfaces ?? []);
@@ -38,7 +38,7 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
       continue;
     }
     for (const range of ranges) {
-      const earlier = listed.get(first.name) ?? [];
+      const earlier = addressesByInterface.get(first.name) ?? [];
       const addresses = listAddresses(range, maxAddresses - earlier.length);
       if (addresses === undefined)
         noteDropped(
@@ -46,13 +46,13 @@ export function noteInterfaces(pools: readonly AdvertisedPool[]): readonly Note[
             `subnet, add that to the cidrs of ${quote(first.name)} in director.configuration.uplinks.`,
         );
       else {
-        listed.set(first.name, [...earlier, ...addresses]);
+        addressesByInterface.set(first.name, [...earlier, ...addresses]);
         firstAt ??= first.at;
       }
     }
   }
   if (firstAt === undefined) return notes;
-  const entries = [...listed].map(
+  const entries = [...addressesByInterface].map(
     ([name, addresses]) =>
       `{ "name": ${JSON.stringify(name)}, "addresses": [${addresses.map((ip) => `"${ip}"`).join(', ')}] }`,
   );

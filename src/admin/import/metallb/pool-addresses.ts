@@ -27,14 +27,16 @@ export interface PoolAddresses {
 export function convertAddresses({ addresses, avoidBuggyIPs }: MetalLbPool): PoolAddresses {
   if (!addresses.isSet) throw addresses.error('is missing or empty');
   const sourceRanges = [...new Set(addresses.items().map(readRange))];
-  const withoutBuggyIps = avoidBuggyIPs.flag(false) ? sourceRanges.flatMap(avoidFirstAndLast) : sourceRanges;
-  const fits = withoutBuggyIps.length <= Math.max(maxRanges, sourceRanges.length);
-  const texts = fits ? withoutBuggyIps : sourceRanges;
+  const withoutBuggyIps = avoidBuggyIPs.flag(false)
+    ? sourceRanges.flatMap(splitAroundBuggyIps)
+    : sourceRanges;
+  const fitsInPool = withoutBuggyIps.length <= Math.max(maxRanges, sourceRanges.length);
+  const texts = fitsInPool ? withoutBuggyIps : sourceRanges;
   const advice = `Leaving out .0 and .255 takes more than ${maxRanges} ranges. List only those that you need.`;
   return {
     texts,
     ranges: texts.map(parseIpRange),
-    notes: fits ? [] : [notImportedNote(avoidBuggyIPs.at, `${avoidBuggyIPs.key}. ${advice}`)],
+    notes: fitsInPool ? [] : [notImportedNote(avoidBuggyIPs.at, `${avoidBuggyIPs.key}. ${advice}`)],
   };
 }
 
@@ -58,7 +60,7 @@ function formatRange({ first, last }: IpRange): string {
 }
 
 /** Splits a range around the addresses that end in .0 or .255. It stops when the parts cannot fit a pool. */
-function avoidFirstAndLast(text: string): readonly string[] {
+function splitAroundBuggyIps(text: string): readonly string[] {
   const range = parseIpRange(text);
   if (ipFamily(range.first) === 'IPv6') return [text];
   const [first, last] = [Number(ipToBigInt(range.first)), Number(ipToBigInt(range.last))];

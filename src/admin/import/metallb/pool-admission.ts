@@ -30,7 +30,7 @@ export function convertPoolAccess(pool: MetalLbPool): PoolAccess {
       notes: [],
     };
   const notes = [
-    ...allocation.noteUnknown(['priority', 'namespaces', 'namespaceSelectors', 'serviceSelectors']),
+    ...allocation.notesForUnknownFields(['priority', 'namespaces', 'namespaceSelectors', 'serviceSelectors']),
   ];
   const namespaces = [...new Set(allocation.get('namespaces').texts())];
   const selectors = readSelectors(allocation.get('namespaceSelectors'));
@@ -62,8 +62,8 @@ export function convertPoolAccess(pool: MetalLbPool): PoolAccess {
 }
 
 /**
- * Default pools are tried in the order of their names. Returns a note if that puts another pool before this one,
- * although MetalLB tries it later.
+ * Our default pools are tried in the order of their names, but MetalLB tries pools by priority. Returns a note if
+ * another pool now comes before this one, although MetalLB prefers this one.
  */
 export function notePoolOrder(access: PoolAccess, allPools: readonly PoolAccess[]): readonly Note[] {
   const { pool, rank, isDefault } = access;
@@ -80,7 +80,11 @@ export function notePoolOrder(access: PoolAccess, allPools: readonly PoolAccess[
 
 /** Whether some namespace may be allowed to use both pools. */
 function mayOverlap(a: PoolAccess, b: PoolAccess): boolean {
-  const isOpen = ({ namespaces, namespaceSelector }: PoolAccess): boolean =>
+  const mayAllowAnyNamespace = ({ namespaces, namespaceSelector }: PoolAccess): boolean =>
     namespaces.includes('*') || namespaceSelector !== undefined;
-  return isOpen(a) || isOpen(b) || a.namespaces.some((name) => b.namespaces.includes(name));
+  return (
+    mayAllowAnyNamespace(a) ||
+    mayAllowAnyNamespace(b) ||
+    a.namespaces.some((name) => b.namespaces.includes(name))
+  );
 }

@@ -52,15 +52,16 @@ export function convertAnnouncement(
   return { announce: { none: {} }, notes: [behaviourChangeNote(pool.at, message)] };
 }
 
-interface Selection {
+interface NodeSelection {
   readonly selector?: LabelSelector;
   readonly notes: readonly Note[];
 }
 
-function convertAllowedNodes(advertisements: readonly Advertisement[]): Selection {
+function convertAllowedNodes(advertisements: readonly Advertisement[]): NodeSelection {
   if (advertisements.some(({ nodeSelectors }) => nodeSelectors.length === 0)) return { notes: [] };
   const selector = uniteSelectors(advertisements.flatMap(({ nodeSelectors }) => nodeSelectors));
-  const note = (kind: typeof infoNote, message: string) => advertisements.map(({ at }) => kind(at, message));
+  const note = (makeNote: typeof infoNote, message: string) =>
+    advertisements.map(({ at }) => makeNote(at, message));
   if (selector === undefined) {
     const advice =
       'A pool has one selector. Give these nodes a common label, and set announce.l2.allowedNodes.';
@@ -75,9 +76,9 @@ function convertAllowedNodes(advertisements: readonly Advertisement[]): Selectio
   };
 }
 
-function convertPreferredNodes(advertisements: readonly Advertisement[]): Selection {
+function convertPreferredNodes(advertisements: readonly Advertisement[]): NodeSelection {
   const preferencesByWeight = advertisements
-    .flatMap(({ preferences }) => preferences)
+    .flatMap(({ preferredNodeSelectors }) => preferredNodeSelectors)
     .toSorted((a, b) => b.weight - a.weight);
   const [first] = preferencesByWeight;
   if (first === undefined) return { notes: [] };
@@ -88,8 +89,8 @@ function convertPreferredNodes(advertisements: readonly Advertisement[]): Select
     'Nodes are preferred or not, so only the preferredNodeSelectors with the highest weight count.';
   return {
     selector: unitedSelector ?? first.selector,
-    notes: advertisements.flatMap(({ at, preferences }) =>
-      isLossless || preferences.length === 0 ? [] : [behaviourChangeNote(at, message)],
+    notes: advertisements.flatMap(({ at, preferredNodeSelectors }) =>
+      isLossless || preferredNodeSelectors.length === 0 ? [] : [behaviourChangeNote(at, message)],
     ),
   };
 }

@@ -88,7 +88,7 @@ function readObject(object: Field, text: string, into: MetalLbConfiguration): bo
     into.notes.push(notImportedNote(object.at, `${formatObjectName(object)}. This kind has no equivalent.`));
   else {
     reader(object, into);
-    into.notes.push(...object.noteUnknown(['apiVersion', 'kind', 'metadata', 'spec', 'status']));
+    into.notes.push(...object.notesForUnknownFields(['apiVersion', 'kind', 'metadata', 'spec', 'status']));
   }
   return true;
 }
@@ -107,7 +107,7 @@ function readPool(object: Field): MetalLbPool {
     autoAssign: spec.get('autoAssign').flag(true),
     avoidBuggyIPs: spec.get('avoidBuggyIPs'),
     allocation: spec.get('serviceAllocation'),
-    notes: spec.noteUnknown(['addresses', 'autoAssign', 'avoidBuggyIPs', 'serviceAllocation']),
+    notes: spec.notesForUnknownFields(['addresses', 'autoAssign', 'avoidBuggyIPs', 'serviceAllocation']),
   };
 }
 
@@ -145,7 +145,7 @@ function readL2Advertisement(object: Field): Advertisement {
     protocol: 'layer2',
     ...readPoolSelection(object),
     nodeSelectors: readSelectors(spec.get('nodeSelectors')),
-    preferences: spec
+    preferredNodeSelectors: spec
       .get('preferredNodeSelectors')
       .items()
       .map((item) => ({
@@ -157,7 +157,7 @@ function readL2Advertisement(object: Field): Advertisement {
       .items()
       .map((item) => ({ name: item.text(), at: spec.get('interfaces').at })),
     routes: [],
-    notes: [...droppedFieldNotes, ...spec.noteUnknown(known)],
+    notes: [...droppedFieldNotes, ...spec.notesForUnknownFields(known)],
   };
 }
 
@@ -167,7 +167,7 @@ function readBgpAdvertisement(object: Field): Advertisement {
     protocol: 'bgp',
     ...readPoolSelection(object),
     nodeSelectors: [],
-    preferences: [],
+    preferredNodeSelectors: [],
     routes: [route],
     notes,
   };

@@ -13,7 +13,10 @@ const spellings = {
   resource: { autoAssign: 'autoAssign', avoidBuggyIPs: 'avoidBuggyIPs', routes: 'bgpAdvertisements' },
 };
 
-/** Returns the content of the ConfigMap, if the document is that or the values of the old Helm chart. */
+/**
+ * Returns the old configuration if the document is the bare content of the ConfigMap, or has that content in
+ * `configInline`, as the values of the old Helm chart do.
+ */
 export function findOldConfiguration(document: Field): Field | undefined {
   if (document.get('kind').isSet) return undefined;
   return [document, document.get('configInline')].find((content) => content.get('address-pools').isSet);
@@ -31,7 +34,10 @@ export function readOldConfigMap(object: Field, text: string, into: MetalLbConfi
   const { file, line } = config.at;
   // Only in a literal block does each line of the value have a line of the file.
   const isBlock = /:\s*\|/.test(text.split('\n', line).at(-1) ?? '');
-  for (const document of readFields(config.value, (inner) => ({ file, line: isBlock ? line + inner : line })))
+  for (const document of readFields(config.value, (lineInValue) => ({
+    file,
+    line: isBlock ? line + lineInValue : line,
+  })))
     readOldConfiguration(document, into);
   return true;
 }
@@ -45,7 +51,7 @@ export function readOldConfiguration(document: Field, into: MetalLbConfiguration
   for (const spec of document.get('bfd-profiles').items())
     into.bfdProfiles.push({ name: spec.get('name').text(), at: spec.at, spec });
   for (const alias of document.get('bgp-communities').fields()) into.communities.set(alias.key, alias.text());
-  into.notes.push(...document.noteUnknown(['address-pools', ...bgpSections]));
+  into.notes.push(...document.notesForUnknownFields(['address-pools', ...bgpSections]));
 }
 
 export function readOldAddressPool(object: Field, into: MetalLbConfiguration): void {
@@ -76,7 +82,7 @@ function readOldPool(
     allocation: undefined,
     notes: [
       ...(validName === name.text() ? [] : [behaviourChangeNote(name.at, renameMessage)]),
-      ...spec.noteUnknown(['name', 'protocol', 'addresses', ...Object.values(keys)]),
+      ...spec.notesForUnknownFields(['name', 'protocol', 'addresses', ...Object.values(keys)]),
     ],
   });
   const routes = spec
@@ -89,7 +95,7 @@ function readOldPool(
     pools: [{ name: validName, at }],
     poolSelectors: [],
     nodeSelectors: [],
-    preferences: [],
+    preferredNodeSelectors: [],
     routes: routes.map(({ route }) => route),
     notes: routes.flatMap(({ notes }) => notes),
   });

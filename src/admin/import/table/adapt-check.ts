@@ -12,7 +12,7 @@ import { findCheckProblem } from '#plan';
 import type { DeepPartial } from '../importer.ts';
 import { behaviourChangeNote, type Note } from '../notes.ts';
 import { withoutUndefined } from '../valid-objects.ts';
-import type { TableCheck } from './table.ts';
+import type { SourceHealthCheck } from './table.ts';
 
 type Check = DeepPartial<HealthCheckSpec>;
 
@@ -29,7 +29,7 @@ const userInfo = /(?:\/\/[^/]*|^[^?:]*:[^?]*)@/;
  * @param cache the checks that this import has already adapted
  */
 export function adaptCheck(
-  { at, spec }: TableCheck,
+  { at, spec }: SourceHealthCheck,
   serverPort: number | undefined,
   notes: Note[],
   cache: CheckCache,

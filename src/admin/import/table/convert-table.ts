@@ -5,7 +5,7 @@ import { computeDesiredState, type DesiredState, type DirectorFacts } from '#pla
 import type { ImportInput, ImportResult, ImportedObject } from '../importer.ts';
 import { behaviourChangeNote } from '../notes.ts';
 import { keepValidObjects, leaveOutObjects, formatManifestName, withoutUndefined } from '../valid-objects.ts';
-import { noteLocalServers } from './local-servers.ts';
+import { noteServersOnDirectors } from './local-servers.ts';
 import { makeServiceImportable } from './importable-service.ts';
 import { mergeServices } from './merge-services.ts';
 import { createNamer } from './names.ts';
@@ -30,7 +30,7 @@ export function convertTable(sourceTable: LvsTable, input: ImportInput): ImportR
   // Each service is adapted to what a VirtualService can express. One that has no address left is not imported, and
   // only its notes for the user stay.
   const importableServices = table.services.map((service) =>
-    noteLocalServers(makeServiceImportable(service, vips, input.target, checkCache), directors),
+    noteServersOnDirectors(makeServiceImportable(service, vips, input.target, checkCache), directors),
   );
   const services = mergeServices(importableServices.filter(({ addresses }) => addresses.length > 0));
   const naming = {
@@ -48,7 +48,7 @@ export function convertTable(sourceTable: LvsTable, input: ImportInput): ImportR
     ...table.notes,
     ...importableServices.flatMap((service) => (service.addresses.length > 0 ? [] : service.notes)),
   ];
-  const result = noteUnheldAddresses(keepServedObjects(keepValidObjects({ objects, notes })), directors);
+  const result = noteUnheldAddresses(keepAcceptedObjects(keepValidObjects({ objects, notes })), directors);
   // `isServedHere` says that this host serves a service or floating address of the source now.
   return { ...result, isServedHere: findServedLocation(sourceTable, input) !== undefined };
 }
@@ -59,7 +59,7 @@ function makeConfiguration({ director }: LvsTable): readonly ImportedObject[] {
   return [{ at, notes, manifest: { apiVersion, kind: 'DirectorConfiguration', ...configuration } }];
 }
 
-function listProblems(
+function listPlanRejections(
   objects: readonly ImportedObject[],
   failover?: DirectorFacts['failover'],
 ): DesiredState['rejections'] {
@@ -89,7 +89,7 @@ function noteUnheldAddresses(
   const unheldNotes = objects
     .filter(({ manifest }) => manifest.kind === 'AddressPool')
     .flatMap((pool) =>
-      listProblems([pool], { directors, gatewayAddresses: [], isFromFiles: true })
+      listPlanRejections([pool], { directors, gatewayAddresses: [], isFromFiles: true })
         .filter(({ path }) => path[1] === 'floatingAddresses')
         .map(({ message }) => behaviourChangeNote(pool.at, message)),
     );
@@ -100,14 +100,14 @@ function noteUnheldAddresses(
  * Leaves out the objects that a director would reject by the rules that span several objects, such as that a port has
  * one owner.
  */
-function keepServedObjects(result: ImportResult): ImportResult {
+function keepAcceptedObjects(result: ImportResult): ImportResult {
   const errors = new Map(
-    listProblems(result.objects)
+    listPlanRejections(result.objects)
       .filter(({ severity }) => severity === 'error')
       .map(({ object, message }) => [formatManifestName({ kind: object.kind, metadata: object }), message]),
   );
   if (errors.size === 0) return result;
   const rest = leaveOutObjects(result, ({ manifest }) => errors.get(formatManifestName(manifest)));
   // The RealServers of a VirtualService that was left out are rejected in the next call.
-  return rest.objects.length < result.objects.length ? keepServedObjects(rest) : rest;
+  return rest.objects.length < result.objects.length ? keepAcceptedObjects(rest) : rest;
 }

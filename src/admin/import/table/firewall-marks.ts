@@ -19,7 +19,7 @@ import {
   type Note,
   type SourceLocation,
 } from '../notes.ts';
-import { hasMarkService, readPacketRules } from './running-host.ts';
+import { hasMarkService, readIptablesDump } from './running-host.ts';
 import { readNumber, splitWords } from './source-words.ts';
 import type { TablePort, TableService } from './table.ts';
 
@@ -30,7 +30,7 @@ export const iptablesFlag: Importer['flags'][number] = {
     'the output of iptables-save and ip6tables-save, for firewall marks and NAT. Default: the rules of this host, if it serves FILE.',
 };
 
-type Traffic = Pick<TableService, 'addresses' | 'ports'>;
+type MarkedTraffic = Pick<TableService, 'addresses' | 'ports'>;
 
 interface MarkRule {
   readonly at: SourceLocation;
@@ -43,7 +43,7 @@ export interface FirewallMarks {
    * Returns the addresses and ports whose packets get the mark in iptables. If they are not known, it returns undefined
    * and adds a note for the user.
    */
-  find(mark: number, family: IpFamily, at: SourceLocation, notes: Note[]): Traffic | undefined;
+  find(mark: number, family: IpFamily, at: SourceLocation, notes: Note[]): MarkedTraffic | undefined;
 }
 
 /**
@@ -53,7 +53,7 @@ export interface FirewallMarks {
  */
 export function readFirewallMarks(input: ImportInput): FirewallMarks {
   const read = (): ReadonlyMap<number, readonly MarkRule[]> | undefined => {
-    const file = readPacketRules(input);
+    const file = readIptablesDump(input);
     return file && Map.groupBy(listMarkRules(file), ({ mark }) => mark);
   };
   const rulesFromFlag = input.flags[iptablesFlag.name] === undefined ? undefined : read();
@@ -99,7 +99,7 @@ const portOption = /^--(?:dport|destination-port)s?$/;
  * Returns the addresses and ports that a rule marks. If a VirtualService cannot express them, it adds a note and
  * returns undefined.
  */
-function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): Traffic | undefined {
+function readTraffic({ at, mark, words }: MarkRule, notes: Note[]): MarkedTraffic | undefined {
   const valueOf = (name: RegExp): string | undefined =>
     words.find((_word, index) => name.test(words[index - 1] ?? ''));
   const leaveOut = (why: string): undefined =>
@@ -181,7 +181,12 @@ function listAddresses(word: string, at: SourceLocation): readonly IpAddress[] |
  * Merges the addresses and ports of all rules that set one mark. A VirtualService serves each of its ports on each of
  * its addresses, so a note says if that covers more than the rules do.
  */
-function mergeMarkRules(parts: readonly Traffic[], mark: number, at: SourceLocation, notes: Note[]): Traffic {
+function mergeMarkRules(
+  parts: readonly MarkedTraffic[],
+  mark: number,
+  at: SourceLocation,
+  notes: Note[],
+): MarkedTraffic {
   const addresses = [...new Set(parts.flatMap((part) => part.addresses))];
   const ports = joinPorts(parts.flatMap((part) => part.ports));
   const portsOf = (ip: IpAddress): string =>

@@ -34,13 +34,13 @@ export interface ImportableServer extends Omit<TableServer, 'check'> {
 
 /**
  * Changes or drops the parts of a service that a director would reject, with a note for the user about each.
- * @param vips the services of each VIP
+ * @param servicesByVip the services of each VIP
  * @param checkCache the health checks that this import has already converted
  * @throws LvsError LVS_IMPORT_INVALID if no real server is left
  */
 export function makeServiceImportable(
   service: TableService,
-  vips: ServicesByVip,
+  servicesByVip: ServicesByVip,
   target: ImportInput['target'],
   checkCache: CheckCache,
 ): ImportableService {
@@ -58,7 +58,7 @@ export function makeServiceImportable(
       infoNote(at, `Port 0 of ${name} becomes a range of ports, which IPVS lists as a firewall mark.`),
     );
   const ports = service.ports.flatMap((tablePort) =>
-    tablePort.port === 0 ? listFreePorts(tablePort, addresses, vips) : [tablePort],
+    tablePort.port === 0 ? listFreePorts(tablePort, addresses, servicesByVip) : [tablePort],
   );
   const allowsOnePacket =
     service.persistence === undefined && ports.every(({ protocol }) => protocol === 'UDP');
@@ -75,11 +75,11 @@ export function makeServiceImportable(
       ? 'is already a real server of this service'
       : target === 'files' && isOnOwnVip(server, role, adaptedService)
         ? undefined
-        : findRejection(server, adaptedService, vips);
+        : findRejection(server, adaptedService, servicesByVip);
     seen.add(key);
     if (why !== undefined) notes.push(notImportedNote(server.at, `The ${role} ${server.address} ${why}.`));
-    // A range of ports cannot translate to the server's port. With persistence that changes nothing, because the kernel
-    // then ignores the server's port too (ip_vs_sched_persist).
+    // A service on a range of ports cannot translate them to the server's port, so the user gets a note. A persistent
+    // service needs none, because the kernel has ignored the server's port there already (ip_vs_sched_persist).
     else if (
       hasRange(ports) &&
       server.forwarding.method === 'NAT' &&
@@ -95,17 +95,21 @@ export function makeServiceImportable(
     return why === undefined;
   };
   const servers = service.servers.filter((server) => isUsable(server, 'real server'));
-  if (servers.length === 0 && addresses.length > 0 && (service.servers.length > 0 || service.hasLostServers))
+  if (
+    servers.length === 0 &&
+    addresses.length > 0 &&
+    (service.servers.length > 0 || service.hasOmittedServers)
+  )
     throw noServersError(adaptedService, notes);
   const sorryServer = target === 'files' ? moveOffLoopback(adaptedService, notes) : service.sorryServer;
-  const scale = findWeightScale({ ...service, servers }, notes);
+  const weightScale = findWeightScale({ ...service, servers }, notes);
   return {
     ...adaptedService,
     isGrouped: service.isGrouped === true || hasAllPorts,
     onePacket: service.onePacket === true && allowsOnePacket,
-    quorum: scaleQuorum(service.quorum, scale),
+    quorum: scaleQuorum(service.quorum, weightScale),
     servers: servers.map((server) =>
-      adaptServer(server, adaptedService, { scale, checks: checkCache }, notes),
+      adaptServer(server, adaptedService, { scale: weightScale, checks: checkCache }, notes),
     ),
     sorryServer:
       sorryServer !== undefined && isUsable(sorryServer, 'sorry server')
@@ -152,10 +156,10 @@ function moveOffLoopback(
 function listFreePorts(
   { protocol }: TablePort,
   addresses: readonly IpAddress[],
-  vips: ServicesByVip,
+  servicesByVip: ServicesByVip,
 ): readonly TablePort[] {
   const taken = addresses
-    .flatMap((ip) => vips.get(ip) ?? [])
+    .flatMap((ip) => servicesByVip.get(ip) ?? [])
     .flatMap(({ service }) =>
       service.ports.filter((tablePort) => tablePort.protocol === protocol && tablePort.port > 0),
     )
@@ -189,12 +193,12 @@ function isOnOwnVip(server: TableDestination, role: Role, service: TableService)
 function findRejection(
   { address, forwarding }: TableDestination,
   { addresses }: TableService,
-  vips: ServicesByVip,
+  servicesByVip: ServicesByVip,
 ): string | undefined {
   const advice = "For a server on the director, write the director's own address";
   const reserved = whyAddressIsReserved(address);
   if (reserved === 'is loopback') return `${reserved}. ${advice}`;
-  if (vips.has(address)) return `is a VIP. ${advice}`;
+  if (servicesByVip.has(address)) return `is a VIP. ${advice}`;
   const hasFamily = addresses.length === 0 || addresses.some((ip) => ipFamily(ip) === ipFamily(address));
   return (
     reserved ?? (hasFamily || forwarding.method === 'TUN' ? undefined : 'is not in the IP family of the VIP')
@@ -234,8 +238,8 @@ function adaptServer(
   const [first, second] = service.ports;
   const port =
     destination.port ?? (second === undefined && first?.endPort === undefined ? first?.port : undefined);
-  // An HTTP or SMTP check of a UDP service keeps its explicit port, because a director warns if it only inherits the
-  // UDP port.
+  // An HTTP or SMTP check uses TCP. On a UDP service it therefore keeps its explicit port, because a director warns if
+  // such a check inherits the UDP port.
   const isSameProtocol =
     first?.protocol !== 'UDP' || (server.check?.spec.http ?? server.check?.spec.smtp) === undefined;
   const upper = Math.min(server.upperThreshold ?? 0, maxThreshold);

@@ -7,7 +7,7 @@ import type { TablePort } from './table.ts';
 type Range = Omit<TablePort, 'protocol'>;
 
 /** Adds a note for the user if two or more DR or TUN servers of a service are themselves directors. */
-export function noteLocalServers(
+export function noteServersOnDirectors(
   service: ImportableService,
   directors: readonly IpAddress[],
 ): ImportableService {

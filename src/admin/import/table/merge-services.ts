@@ -31,7 +31,7 @@ function merge(
   const groups = Map.groupBy(services, (service) =>
     service.isGrouped === true
       ? service
-      : settingsKey({
+      : serializeSettings({
           ...service,
           [field]: undefined,
           families: [...new Set(service.addresses.map(ipFamily))],
@@ -47,7 +47,7 @@ function merge(
 }
 
 /** Returns a key that is equal for values that differ only in their source locations and notes. */
-export function settingsKey(value: unknown): string {
+export function serializeSettings(value: unknown): string {
   return JSON.stringify(value ?? null, (key, field: unknown) =>
     key === 'at' || key === 'notes' ? undefined : field,
   );

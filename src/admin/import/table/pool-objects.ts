@@ -43,8 +43,8 @@ export function makePoolObjects(
     );
     // Floating addresses fail over between the directors, but have no service.
     const floating = splitIntoChunks(isBound ? sorted(table.floatingAddresses ?? []) : [], maxEntries);
-    const at = poolServices[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
-    if (at === undefined) return [];
+    const location = poolServices[0]?.at ?? (floating.length > 0 ? table.director?.at : undefined);
+    if (location === undefined) return [];
     const vips = sorted(
       poolServices.flatMap(({ addresses }) => addresses.filter((ip) => isBoundByDirector(ip) === isBound)),
     );
@@ -56,16 +56,16 @@ export function makePoolObjects(
     const announce = isBound ? (announcesByL2 ? { l2: {} } : undefined) : { none: {} };
     const notes = isBound
       ? [
-          ...(vips.length > 0 ? [infoNote(at, otherPortsMessage)] : []),
+          ...(vips.length > 0 ? [infoNote(location, otherPortsMessage)] : []),
           ...noteGroupedVipTakeover(poolServices, vrrpVips),
         ]
-      : [infoNote(at, unboundVipsMessage)];
+      : [infoNote(location, unboundVipsMessage)];
     // These are management ports of nodes, such as SSH, which a pool must allow for a real server on a director.
     const controlPorts = listControlPorts(poolServices);
     const controlPortNotes =
-      controlPorts.length === 0 ? [] : [infoNote(at, describeControlPorts(controlPorts, target))];
+      controlPorts.length === 0 ? [] : [infoNote(location, describeControlPorts(controlPorts, target))];
     return Array.from({ length: Math.max(ranges.length, networks.length, floating.length) }, (_, index) => ({
-      at,
+      at: location,
       notes: index === 0 ? [...notes, ...controlPortNotes] : [],
       manifest: {
         apiVersion,

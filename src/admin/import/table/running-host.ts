@@ -6,20 +6,20 @@ import type { ImportInput, SourceFile } from '../importer.ts';
 import { behaviourChangeNote, infoNote, sourceError, type Note, type SourceLocation } from '../notes.ts';
 import type { LvsTable, TableService } from './table.ts';
 
-type Host = Pick<ImportInput, 'files' | 'flags' | 'readIptablesSave'>;
+type HostReader = Pick<ImportInput, 'files' | 'flags' | 'readIptablesSave'>;
 
-function readText({ files }: Pick<Host, 'files'>, path: string): string {
+function readText({ files }: Pick<HostReader, 'files'>, path: string): string {
   const file = files.read(path);
   return file.ok ? file.text : '';
 }
 
 /** Whether the kernel of this host has an IPVS service for a firewall mark. */
-export function hasMarkService(host: Pick<Host, 'files'>, mark: number): boolean {
+export function hasMarkService(host: Pick<HostReader, 'files'>, mark: number): boolean {
   return readText(host, '/proc/net/ip_vs').includes(`\nFWM  ${toHex(mark, 8)} `);
 }
 
 /** Returns the file of `--iptables`, or else the rules of this host. @throws LvsError LVS_IMPORT_INVALID */
-export function readPacketRules({ flags, files, readIptablesSave }: Host): SourceFile | undefined {
+export function readIptablesDump({ flags, files, readIptablesSave }: HostReader): SourceFile | undefined {
   const name = flags['iptables'];
   if (name === undefined) {
     const text = readIptablesSave?.();
@@ -30,8 +30,11 @@ export function readPacketRules({ flags, files, readIptablesSave }: Host): Sourc
   return { name, text: file.text };
 }
 
-/** Returns the source location of a service or floating address that this host serves now, if there is any. */
-export function findServedLocation(table: LvsTable, host: Host): SourceLocation | undefined {
+/**
+ * Returns the place in the imported file that defines a service or floating address which this host serves now. Returns
+ * undefined if the host serves none.
+ */
+export function findServedLocation(table: LvsTable, host: HostReader): SourceLocation | undefined {
   const ipvsTable = readText(host, '/proc/net/ip_vs');
   const fibTrie = readText(host, '/proc/net/fib_trie');
   return (
@@ -41,25 +44,26 @@ export function findServedLocation(table: LvsTable, host: Host): SourceLocation 
 }
 
 /** Adds what the sysctls, NAT rules and sockets of this host mean for the table, if this host serves it. */
-export function adaptToHost(table: LvsTable, host: Host): LvsTable {
-  const at = findServedLocation(table, host);
-  const rules = at === undefined && host.flags['iptables'] === undefined ? undefined : readPacketRules(host);
+export function adaptToHost(table: LvsTable, host: HostReader): LvsTable {
+  const servedLocation = findServedLocation(table, host);
+  const rules =
+    servedLocation === undefined && host.flags['iptables'] === undefined ? undefined : readIptablesDump(host);
   const notes = [...table.notes, ...(rules === undefined ? [] : noteNatRules(rules, table))];
   const isOn = (sysctl: string): boolean =>
-    at !== undefined && readText(host, `/proc/sys/net/ipv4/vs/${sysctl}`).trim() === '1';
+    servedLocation !== undefined && readText(host, `/proc/sys/net/ipv4/vs/${sysctl}`).trim() === '1';
   if (!isOn('expire_quiescent_template')) notes.push(...table.services.flatMap(noteMovedClients));
-  if (at === undefined) return { ...table, notes };
+  if (servedLocation === undefined) return { ...table, notes };
   notes.push(
     rules === undefined
       ? behaviourChangeNote(
-          at,
+          servedLocation,
           'The NAT rules of this host cannot be read. Import as root, or pass --iptables.',
         )
       : infoNote(
-          at,
+          servedLocation,
           'This host runs the configuration, so its sysctls, NAT rules and sockets were read too.',
         ),
-    ...noteListeners(at, table, host),
+    ...noteListeners(servedLocation, table, host),
   );
   const expiresConnections = isOn('expire_nodest_conn');
   const services = table.services.map((service) => {
@@ -136,7 +140,7 @@ function listPorts(services: readonly TableService[], ip: IpAddress): TableServi
 }
 
 /** Names the TCP ports on which programs of the host are reached through the VIPs. */
-function noteListeners(at: SourceLocation, table: LvsTable, host: Host): readonly Note[] {
+function noteListeners(at: SourceLocation, table: LvsTable, host: HostReader): readonly Note[] {
   const vips = [...(table.directorVips ?? []), ...(table.floatingAddresses ?? [])];
   // The kernel prints each 32-bit word of an address in the byte order of the host.
   const hexVips = new Set(

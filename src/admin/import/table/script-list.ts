@@ -7,7 +7,7 @@ import { infoNote, type SourceLocation } from '../notes.ts';
 import { createNamer } from './names.ts';
 import type { LvsTable } from './table.ts';
 
-/** A command of the source, and the account that runs it there. */
+/** A command in the configuration that is being imported, with the user and group that run it there. */
 export interface SourceScript extends Omit<Script, 'name'> {
   readonly at: SourceLocation;
 }
@@ -29,7 +29,7 @@ export class ScriptList {
   readonly #scripts = new Map<string, Script>();
   readonly #uniqueName = createNamer();
   /** The place of the first script, where the note about the systemd drop-in goes. */
-  #at: SourceLocation | undefined;
+  #firstScriptAt: SourceLocation | undefined;
 
   constructor(target: ImportInput['target']) {
     this.#target = target;
@@ -58,14 +58,14 @@ export class ScriptList {
     if (this.#scripts.size >= maxScripts) return { why: `A director has at most ${maxScripts} scripts.` };
     const name = this.#uniqueName(toName(preferredName ?? basename(program).replace(/\.\w+$/, '')));
     this.#scripts.set(key, { name, ...script });
-    this.#at ??= at;
+    this.#firstScriptAt ??= at;
     return { name };
   }
 
   /** Returns the table with the scripts in its DirectorConfiguration. */
   addTo(table: LvsTable): LvsTable {
-    if (this.#at === undefined) return table;
-    const { at = this.#at, configuration, notes = [] } = table.director ?? {};
+    if (this.#firstScriptAt === undefined) return table;
+    const { at = this.#firstScriptAt, configuration, notes = [] } = table.director ?? {};
     const scripts = [...this.#scripts.values()];
     const lines = listDropInLines(scripts).map((line) => `'${line}'`);
     const dropIn = String.raw`printf '%s\n' ${lines.join(' ')} | install -D -m 644 /dev/stdin ${dropInFile}`;
@@ -81,7 +81,10 @@ export class ScriptList {
         configuration: Object.assign({}, configuration, settings),
         notes: [
           ...notes,
-          infoNote(this.#at, `Scripts need a systemd drop-in: ${dropIn} && systemctl daemon-reload`),
+          infoNote(
+            this.#firstScriptAt,
+            `Scripts need a systemd drop-in: ${dropIn} && systemctl daemon-reload`,
+          ),
         ],
       },
     };

@@ -2,7 +2,7 @@ import { apiVersion } from '#api';
 import { splitIntoChunks } from '#base';
 import type { ImportedObject } from '../importer.ts';
 import type { ImportableServer, ImportableService } from './importable-service.ts';
-import { settingsKey } from './merge-services.ts';
+import { serializeSettings } from './merge-services.ts';
 import { namePort, nameService } from './names.ts';
 import type { TableForwarding } from './table.ts';
 
@@ -61,7 +61,7 @@ export function makeServiceObjects(service: ImportableService, naming: Naming): 
     },
   };
   const groups = [
-    ...Map.groupBy(servers, (server) => settingsKey({ ...server, address: undefined })).values(),
+    ...Map.groupBy(servers, (server) => serializeSettings({ ...server, address: undefined })).values(),
   ].flatMap((group) => splitIntoChunks(group, maxServerAddresses));
   const makeRealServer = (
     first: ImportableServer,
@@ -118,9 +118,9 @@ function forwardingOverride(
 }
 
 function omitIfEqual<Value>(value: Value, defaultValue: unknown): Value | undefined {
-  return settingsKey(value) === settingsKey(defaultValue) ? undefined : value;
+  return serializeSettings(value) === serializeSettings(defaultValue) ? undefined : value;
 }
 
 function mostCommon<Value>(values: readonly Value[]): Value | undefined {
-  return [...Map.groupBy(values, settingsKey).values()].toSorted((a, b) => b.length - a.length)[0]?.[0];
+  return [...Map.groupBy(values, serializeSettings).values()].toSorted((a, b) => b.length - a.length)[0]?.[0];
 }

@@ -72,7 +72,10 @@ export function readScheduler(word: string, at: SourceLocation, notes: Note[]): 
   return 'wlc';
 }
 
-/** The kernel has only numbered flags. ipvsadm accepts each under the name of either hashing scheduler. */
+/**
+ * Reads the scheduler flags. The kernel only numbers its flags, so ipvsadm accepts `flag-1`, `sh-fallback` and
+ * `mh-fallback` as the same flag, and likewise `flag-2`, `sh-port` and `mh-port`.
+ */
 export function readSchedulerFlags(
   text: string,
   scheduler: SchedulerName,

@@ -56,12 +56,16 @@ export interface TableService {
   readonly sourceNat?: true | undefined;
   /** Whether the source deletes a failed server from the table, instead of giving it weight 0. */
   readonly deletesFailedServers?: boolean | undefined;
+  /**
+   * Set if the source cuts the connections of a failed server at once: it deletes the server, and the host has
+   * `expire_nodest_conn=1`.
+   */
   readonly onFailure?: 'Remove' | undefined;
   /**
    * Whether the source has real servers that are missing from `servers`, for example because their names cannot be
    * resolved.
    */
-  readonly hasLostServers?: boolean | undefined;
+  readonly hasOmittedServers?: boolean | undefined;
   readonly quorum?: DeepPartial<QuorumSpec> | undefined;
   readonly servers: readonly TableServer[];
   readonly sorryServer?: TableDestination | undefined;
@@ -89,12 +93,12 @@ export interface TableServer extends TableDestination {
   readonly weight: number;
   readonly upperThreshold?: number | undefined;
   readonly lowerThreshold?: number | undefined;
-  readonly check?: TableCheck | undefined;
+  readonly check?: SourceHealthCheck | undefined;
 }
 
 export type TableForwarding = DeepPartial<ForwardingOverride> & Pick<ForwardingOverride, 'method'>;
 
-export interface TableCheck {
+export interface SourceHealthCheck {
   readonly at: SourceLocation;
   /** Its times may be fractions or beyond our limits. */
   readonly spec: DeepPartial<HealthCheckSpec>;

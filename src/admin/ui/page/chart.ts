@@ -1,14 +1,14 @@
 import { h, type ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
-import type { Series, View } from '../view.ts';
+import type { Series, PageView } from '../view.ts';
 import { el } from './elements.ts';
 import { formatClock } from './format.ts';
 import { spanMsOf } from './sparklines.ts';
 
 export interface ChartProps {
   readonly title: string;
-  readonly view: View;
+  readonly view: PageView;
   readonly lines: readonly { readonly label: string; readonly series: Series }[];
   readonly format: (value: number | null) => string;
   readonly isStepped?: boolean;
@@ -60,7 +60,9 @@ function makeOptions({ lines, format, isStepped }: ChartProps, element: HTMLElem
     grid: { stroke: colour('line'), width: 1 },
     ticks: { show: false },
   };
-  const wholeSteps = Array.from({ length: 12 }, (_, power) => [1, 2, 5].map((n) => n * 10 ** power)).flat();
+  const integerTickSteps = Array.from({ length: 12 }, (_, power) =>
+    [1, 2, 5].map((n) => n * 10 ** power),
+  ).flat();
   return {
     width: element.clientWidth,
     height,
@@ -77,7 +79,7 @@ function makeOptions({ lines, format, isStepped }: ChartProps, element: HTMLElem
         ...axis,
         space: 28,
         size: 12 + 7 * format(88_888).length,
-        incrs: wholeSteps,
+        incrs: integerTickSteps,
         values: (_, ticks) => ticks.map(format),
       },
     ],

@@ -4,10 +4,10 @@
  */
 import type { ComponentChildren } from 'preact';
 import type { ExplainedState } from '#overview';
-import type { View } from '../view.ts';
+import type { PageView } from '../view.ts';
 import { badge, el, tableSection, type Column } from './elements.ts';
 import { formatAge, formatFigure, formatName, formatShortList, joinParts } from './format.ts';
-import { problemsOnTop } from './problems.ts';
+import { urgentProblemsSection } from './problems.ts';
 import type { PageRoute } from './route.ts';
 import { sparkline } from './sparklines.ts';
 
@@ -17,9 +17,9 @@ export const stateColumn: Column<ExplainedState> = [
   ({ state, reason, message }) => [badge(state), state !== 'Ready' && el('small', message || reason)],
 ];
 
-export function directorsScreen(view: View, route: PageRoute): ComponentChildren {
+export function directorsScreen(view: PageView, route: PageRoute): ComponentChildren {
   return [
-    problemsOnTop(view, route),
+    urgentProblemsSection(view, route),
     view.directors.length === 0 && el('div.card.empty', 'No director is listed.'),
     tableSection('Directors', view.directors, [
       [
@@ -71,7 +71,7 @@ export function directorsScreen(view: View, route: PageRoute): ComponentChildren
   ];
 }
 
-function bgpSection({ directors, nowMs }: View): ComponentChildren {
+function bgpSection({ directors, nowMs }: PageView): ComponentChildren {
   const sessions = directors.flatMap(({ name, isResponding, bgpSessions = [] }) =>
     bgpSessions.map((session) => ({
       ...session,
@@ -96,7 +96,7 @@ function bgpSection({ directors, nowMs }: View): ComponentChildren {
   ]);
 }
 
-export function eventSection({ events, nowMs }: View): ComponentChildren {
+export function eventSection({ events, nowMs }: PageView): ComponentChildren {
   return tableSection('Events', events, [
     ['Reason', 'name', ({ type, reason }) => (type === 'Warning' ? badge('warning', reason) : reason)],
     [

@@ -1,7 +1,7 @@
 /** The frame of the page: header, search, notices, and the screen that the URL names. */
 import { h, render, type ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { View } from '../view.ts';
+import type { PageView } from '../view.ts';
 import { directorsScreen } from './directors-screen.ts';
 import { badge, el, icon } from './elements.ts';
 import { formatClock, formatCount, formatFigure, joinParts } from './format.ts';
@@ -18,7 +18,7 @@ const maxGaps = 3;
 
 function App(): ComponentChildren {
   const [route, setRoute] = useState(() => parseRoute(location.hash));
-  const { last, failure } = usePolledView(route);
+  const { last: lastPoll, failure } = usePolledView(route);
   const [theme, chooseNextTheme] = useTheme();
   const main = useRef<HTMLElement>(null);
   useLayoutEffect(() => {
@@ -27,10 +27,10 @@ function App(): ComponentChildren {
   }, []);
   // After navigation, the link that had the focus is gone, so the focus moves to the top of the new screen.
   useLayoutEffect(() => {
-    if (document.activeElement?.tagName === 'INPUT' || last === undefined) return;
+    if (document.activeElement?.tagName === 'INPUT' || lastPoll === undefined) return;
     main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
-  }, [last && linkTo(last.route)]);
+  }, [lastPoll && linkTo(lastPoll.route)]);
 
   const search = (text: string): void => {
     const next = {
@@ -42,7 +42,7 @@ function App(): ComponentChildren {
     history[route.search ? 'replaceState' : 'pushState'](null, '', linkTo(next));
     setRoute(next);
   };
-  const view = last?.view;
+  const view = lastPoll?.view;
   const staleness = failure ?? view?.staleness;
   document.title = joinParts(
     staleness
@@ -79,7 +79,7 @@ function App(): ComponentChildren {
     h(
       'main',
       { ref: main, tabIndex: -1, class: staleness ? 'stale' : '' },
-      last && screen(last.view, last.route),
+      lastPoll && screen(lastPoll.view, lastPoll.route),
     ),
     el(
       'footer',
@@ -94,13 +94,13 @@ function App(): ComponentChildren {
   ];
 }
 
-function screen(view: View, route: PageRoute): ComponentChildren {
+function screen(view: PageView, route: PageRoute): ComponentChildren {
   if (route.service !== undefined) return serviceScreen(view, route);
   if (route.tab === 'problems') return problemsScreen(view, route);
   return route.tab === 'directors' ? directorsScreen(view, route) : servicesScreen(view, route);
 }
 
-function tabs(view: View | undefined, route: PageRoute): ComponentChildren {
+function tabs(view: PageView | undefined, route: PageRoute): ComponentChildren {
   const tab = (name: string | undefined, title: string, count: number | undefined): ComponentChildren =>
     h(
       'a',
@@ -133,7 +133,7 @@ function searchField(route: PageRoute, search: (text: string) => void): Componen
 }
 
 /** The text does not change with the time, because screen readers read each change of an alert. */
-function staleNotice(view: View | undefined, cause: string): ComponentChildren {
+function staleNotice(view: PageView | undefined, cause: string): ComponentChildren {
   const ageText =
     view &&
     (view.nowMs - view.readAtMs > view.intervalMs * 2 || view.staleness === undefined
@@ -146,7 +146,7 @@ function staleNotice(view: View | undefined, cause: string): ComponentChildren {
   );
 }
 
-function missingDataNotices({ gaps }: View): ComponentChildren {
+function missingDataNotices({ gaps }: PageView): ComponentChildren {
   const messages = gaps.slice(0, maxGaps).map(({ message }) => message);
   if (gaps.length > maxGaps)
     messages.push(`"lvs-operator status" names ${gaps.length - maxGaps} more missing parts.`);

@@ -1,24 +1,27 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { View } from '../view.ts';
+import type { PageView } from '../view.ts';
 import { linkTo, type PageRoute } from './route.ts';
 
 export interface Polled {
   /** The last response, with the route that it belongs to. It stays while requests fail. */
-  readonly last?: { readonly view: View; readonly route: PageRoute };
+  readonly last?: { readonly view: PageView; readonly route: PageRoute };
   readonly failure?: string;
 }
 
 const pollMs = 1000;
 const pollTimeoutMs = 8000;
 
-/** Asks the server for the view of a route, at once and then every second while the tab is visible. */
+/**
+ * Asks the server for the data that the page shows at a route (`PageView`), at once and then every second while the tab
+ * is visible.
+ */
 export function usePolledView(route: PageRoute): Polled {
   const [polled, setPolled] = useState<Polled>({});
   const query = linkTo(route).slice(1);
   useEffect(() => {
     const abort = new AbortController();
     const poll = async (): Promise<void> => {
-      const result = await fetchJson<View>(`view.json?${query}`, abort.signal, pollTimeoutMs);
+      const result = await fetchJson<PageView>(`view.json?${query}`, abort.signal, pollTimeoutMs);
       if (abort.signal.aborted) return;
       setPolled((old) =>
         typeof result === 'string' ? { ...old, failure: result } : { last: { view: result, route } },

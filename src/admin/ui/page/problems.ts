@@ -1,5 +1,5 @@
 import { h, type ComponentChildren } from 'preact';
-import type { ProblemView, View } from '../view.ts';
+import type { ProblemView, PageView } from '../view.ts';
 import { badge, el, pager, toneOf } from './elements.ts';
 import { formatAge, formatCount, formatName, formatShortList, isKnownTime, joinParts } from './format.ts';
 import { linkTo, type PageRoute } from './route.ts';
@@ -8,7 +8,7 @@ import { linkTo, type PageRoute } from './route.ts';
  * A strip above the services with the most urgent problems, or else the last events. It always has the height of two
  * lines, so that the services below it do not move.
  */
-export function problemStrip(view: View, route: PageRoute): ComponentChildren {
+export function problemStrip(view: PageView, route: PageRoute): ComponentChildren {
   const { items, total } = view.problems;
   const problemsLink = linkTo({ tab: 'problems', search: route.search });
   const head =
@@ -42,7 +42,7 @@ export function problemStrip(view: View, route: PageRoute): ComponentChildren {
 }
 
 /** The most urgent problems, above everything else. */
-export function problemsOnTop(view: View, route: PageRoute): ComponentChildren {
+export function urgentProblemsSection(view: PageView, route: PageRoute): ComponentChildren {
   const { items, total } = view.problems;
   if (total === 0) return null;
   const problemsLink = linkTo({ tab: 'problems', search: route.search });
@@ -53,12 +53,12 @@ export function problemsOnTop(view: View, route: PageRoute): ComponentChildren {
   );
 }
 
-export function problemsScreen(view: View, route: PageRoute): ComponentChildren {
+export function problemsScreen(view: PageView, route: PageRoute): ComponentChildren {
   if (view.problems.total > 0) return [problemList(view), pager(view.problems, route)];
   return el('div.card.empty', route.search ? 'No problem matches the search.' : 'No problem is reported.');
 }
 
-function problemList(view: View, footer?: ComponentChildren): ComponentChildren {
+function problemList(view: PageView, footer?: ComponentChildren): ComponentChildren {
   const items = view.problems.items.map((problem) => problemItem(problem, view.nowMs));
   return h('section', { class: 'card problems', 'aria-label': 'Problems' }, el('ul', items), footer);
 }

@@ -1,9 +1,9 @@
-/** The table of real servers, short in the list and long for one service. */
+/** The table of real servers. The page of one service shows more columns than the list of all services. */
 import { h, type ComponentChildren } from 'preact';
-import type { ServerView, ServiceView, View } from '../view.ts';
+import type { ServerView, ServiceView, PageView } from '../view.ts';
 import { badge, el, table, type Column } from './elements.ts';
 import { formatAge, formatDuration, formatFigure, joinParts } from './format.ts';
-import { highestOf, spanMsOf, sparkline, stateTimeline } from './sparklines.ts';
+import { maxValueOf, spanMsOf, sparkline, stateTimeline } from './sparklines.ts';
 
 /**
  * Returns a function that gives a label to tell apart the rows of one address: their backend of the L7 switch, or their
@@ -20,7 +20,7 @@ export function createRowLabeller({
   return ({ backend, ipvsService }) => backend ?? (hasSeveralServices ? ipvsService : undefined);
 }
 
-export function serverTable(view: View, service: ServiceView, isDetailed: boolean): ComponentChildren {
+export function serverTable(view: PageView, service: ServiceView, isDetailed: boolean): ComponentChildren {
   const { items } = service.servers;
   if (items.length === 0) {
     const count = service.counts?.total ?? 0;
@@ -31,7 +31,7 @@ export function serverTable(view: View, service: ServiceView, isDetailed: boolea
         : 'No real server is listed.',
     );
   }
-  const highestRate = highestOf(...items.map(({ history }) => history.rate));
+  const highestRate = maxValueOf(...items.map(({ history }) => history.rate));
   const rowLabelOf = createRowLabeller(service);
   const inDetail = (column: Column<ServerView>): Column<ServerView>[] => (isDetailed ? [column] : []);
   // Each column is a tuple of its title, its CSS class, and a function that renders a cell.

@@ -4,16 +4,16 @@
  */
 import { h, type ComponentChildren } from 'preact';
 import type { ExplainedState } from '#overview';
-import type { ServiceView, View } from '../view.ts';
+import type { ServiceView, PageView } from '../view.ts';
 import { Chart, maxLines } from './chart.ts';
 import { eventSection, stateColumn } from './directors-screen.ts';
 import { badge, el, pager, section, tableSection } from './elements.ts';
 import { formatAge, formatBitRate, formatFigure, formatName, formatShortList, joinParts } from './format.ts';
-import { problemsOnTop } from './problems.ts';
+import { urgentProblemsSection } from './problems.ts';
 import type { PageRoute } from './route.ts';
 import { createRowLabeller, serverTable } from './servers.ts';
 
-export function serviceScreen(view: View, route: PageRoute): ComponentChildren {
+export function serviceScreen(view: PageView, route: PageRoute): ComponentChildren {
   const [service] = view.services.items;
   if (service === undefined)
     return el(
@@ -26,10 +26,10 @@ export function serviceScreen(view: View, route: PageRoute): ComponentChildren {
       'div.heading',
       el('h1', formatName(service.object)),
       badge(service.state),
-      el('span.muted', describe(service)),
+      el('span.muted', describeUnlessReady(service)),
     ),
-    problemsOnTop(view, route),
-    factList(service),
+    urgentProblemsSection(view, route),
+    settingsList(service),
     section(
       'Real servers',
       el('div.card.servers', serverTable(view, service, true)),
@@ -70,12 +70,12 @@ export function serviceScreen(view: View, route: PageRoute): ComponentChildren {
   ];
 }
 
-function describe({ state, reason, message }: ExplainedState): string {
+function describeUnlessReady({ state, reason, message }: ExplainedState): string {
   return state === 'Ready' ? '' : message || reason;
 }
 
 /** Renders the settings of the service. `proof` says what has shown that it works, such as client traffic. */
-function factList({
+function settingsList({
   object,
   addresses,
   ports,
@@ -111,7 +111,7 @@ function factList({
   );
 }
 
-function charts(view: View, service: ServiceView): ComponentChildren {
+function charts(view: PageView, service: ServiceView): ComponentChildren {
   const { history, servers } = service;
   if (history.active.every((value) => value === null)) return null;
   const chartedServers = servers.items.slice(0, maxLines);

@@ -3,13 +3,13 @@
  * a cell.
  */
 import { h, type ComponentChildren } from 'preact';
-import type { ServiceView, View } from '../view.ts';
+import type { ServiceView, PageView } from '../view.ts';
 import { badge, el, table } from './elements.ts';
 import { formatFigure, formatShortList } from './format.ts';
 import { linkTo } from './route.ts';
 import { sparkline } from './sparklines.ts';
 
-export function serviceTable(view: View): ComponentChildren {
+export function serviceTable(view: PageView): ComponentChildren {
   return el(
     'div.card.compact',
     table(view.services.items, [

@@ -1,7 +1,7 @@
 /** The first screen: problems, totals, and each service as VIP, directors and real servers. */
 import { h, type ComponentChildren } from 'preact';
 import type { ServiceOnDirector } from '#overview';
-import type { ServiceView, View } from '../view.ts';
+import type { ServiceView, PageView } from '../view.ts';
 import { ClientConnections } from './connections.ts';
 import { badge, el, pager, toneOf, type AnyState } from './elements.ts';
 import { formatBitRate, formatCount, formatFigure, formatShortList, joinParts } from './format.ts';
@@ -14,7 +14,7 @@ import { sparkline } from './sparklines.ts';
 const maxDirectors = 3;
 const maxAddresses = 4;
 
-export function servicesScreen(view: View, route: PageRoute): ComponentChildren {
+export function servicesScreen(view: PageView, route: PageRoute): ComponentChildren {
   const { items, total } = view.services;
   const emptyMessage = route.search
     ? 'No service matches the search.'
@@ -36,7 +36,7 @@ export function servicesScreen(view: View, route: PageRoute): ComponentChildren 
   ];
 }
 
-function layoutSwitch({ layout }: View, { search }: PageRoute): ComponentChildren {
+function layoutSwitch({ layout }: PageView, { search }: PageRoute): ComponentChildren {
   const other = layout === 'table' ? 'cards' : 'table';
   const text = other === 'table' ? 'Show as a table' : 'Show as cards';
   return el('div.list-head', el('h2', 'Services'), h('a', { href: linkTo({ search, layout: other }) }, text));
@@ -44,13 +44,13 @@ function layoutSwitch({ layout }: View, { search }: PageRoute): ComponentChildre
 
 function tile(
   title: string,
-  [value, rest]: readonly [string, string?],
+  [value, suffix]: readonly [string, string?],
   below: ComponentChildren,
 ): ComponentChildren {
   return el(
     'div.card.tile',
     el('dt', title),
-    el('dd', el('strong', value), ' ', el('span.muted', rest)),
+    el('dd', el('strong', value), ' ', el('span.muted', suffix)),
     el('dd', below),
   );
 }
@@ -63,7 +63,7 @@ function countBadge(count: number | undefined, state: AnyState, word: string): C
   return Boolean(count) && badge(state, `${formatFigure(count)} ${word}`);
 }
 
-function tiles(view: View): ComponentChildren {
+function tiles(view: PageView): ComponentChildren {
   const { servicesByState, servers, traffic, history } = view.totals;
   const { Ready = 0, Degraded = 0, NotReady = 0, Unknown = 0 } = servicesByState;
   const silentCount = view.directors.filter(({ isResponding }) => !isResponding).length;
@@ -111,7 +111,7 @@ function tiles(view: View): ComponentChildren {
   );
 }
 
-function serviceCard(view: View, service: ServiceView): ComponentChildren {
+function serviceCard(view: PageView, service: ServiceView): ComponentChildren {
   const {
     id,
     object,

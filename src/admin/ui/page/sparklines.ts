@@ -2,7 +2,7 @@
  * The sparklines and state timelines that show the history of a table row. They share one time axis, which ends now.
  */
 import { h, type ComponentChildren } from 'preact';
-import type { Series, ServerHistory, ServerState, View } from '../view.ts';
+import type { Series, ServerHistory, ServerState, PageView } from '../view.ts';
 import { toneOf } from './elements.ts';
 import { formatClock, formatDuration } from './format.ts';
 
@@ -13,11 +13,11 @@ const frame = { viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' }
  * Returns the time that the axis covers. It grows from a minute to the whole length of the history, so that a page that
  * was just started is not empty.
  */
-export function spanMsOf({ times, nowMs, windowMs }: View): number {
+export function spanMsOf({ times, nowMs, windowMs }: PageView): number {
   return Math.min(windowMs, Math.max(60_000, nowMs - (times[0] ?? nowMs)));
 }
 
-function positionsOf(view: View): number[] {
+function positionsOf(view: PageView): number[] {
   const spanMs = spanMsOf(view);
   return view.times.map((atMs) => Math.round(10 * width * (1 - (view.nowMs - atMs) / spanMs)) / 10);
 }
@@ -36,12 +36,12 @@ function listRuns<Key>(keys: readonly (Key | null)[]): { key: Key; from: number;
   return runs;
 }
 
-export function highestOf(...all: readonly Series[]): number {
+export function maxValueOf(...all: readonly Series[]): number {
   return all.flat().reduce<number>((highest, value) => Math.max(highest, value ?? 0), 1);
 }
 
 /** @param highest the top of the scale, which the servers of one service share */
-export function sparkline(view: View, series: Series, highest = highestOf(series)): ComponentChildren {
+export function sparkline(view: PageView, series: Series, highest = maxValueOf(series)): ComponentChildren {
   const x = positionsOf(view);
   const y = (index: number): string =>
     (height - 1 - ((series[index] ?? 0) / highest) * (height - 3)).toFixed(1);
@@ -49,7 +49,7 @@ export function sparkline(view: View, series: Series, highest = highestOf(series
   for (const { from, to } of listRuns(series.map((value) => (value === null ? null : true)))) {
     const points = x
       .slice(from, to)
-      .map((at, index) => `${at} ${y(from + index)}`)
+      .map((pointX, index) => `${pointX} ${y(from + index)}`)
       .join('L');
     line += `M${points}`;
     area += `M${x[from]} ${height}L${points}V${height}z`;
@@ -65,7 +65,7 @@ export function sparkline(view: View, series: Series, highest = highestOf(series
 /** The states differ in height too, for those who do not see the colours. */
 const barHeights: Readonly<Record<ServerState, number>> = { Serving: 6, Failing: 24, Draining: 14, Idle: 2 };
 
-export function stateTimeline(view: View, { state }: ServerHistory): ComponentChildren {
+export function stateTimeline(view: PageView, { state }: ServerHistory): ComponentChildren {
   const x = positionsOf(view);
   const runs = listRuns(state).map(({ key, from, to }) => {
     const [startMs = 0, endMs = view.readAtMs] = [view.times[from], view.times[to]];

@@ -58,7 +58,7 @@ function lease(stamp: string, spec: object = {}) {
 }
 
 function listing<T>(items: readonly T[], more: Partial<Listing<T>> = {}): Listing<T> {
-  return { type: virtualServiceType, namespace: undefined, isKnown: true, items, malformed: [], ...more };
+  return { type: virtualServiceType, namespace: undefined, isListed: true, items, malformed: [], ...more };
 }
 
 const pool = readPool({
@@ -152,7 +152,7 @@ describe('the overview of a cluster', () => {
       {
         directors: listing([], {
           type: directorType,
-          isKnown: false,
+          isListed: false,
           failure: { ...unreadable, kind: 'Forbidden' },
         }),
       },
@@ -163,7 +163,7 @@ describe('the overview of a cluster', () => {
       {
         directors: listing([], {
           type: directorType,
-          isKnown: false,
+          isListed: false,
           failure: { ...unreadable, kind: 'Absent' },
         }),
       },
@@ -240,7 +240,7 @@ describe('the overview of a cluster', () => {
 
   it('does not take what the user may not read for absent or well', () => {
     const failure = { ...unreadable, kind: 'Forbidden' } as const;
-    const overview = overviewOf({ directors: listing([], { type: directorType, isKnown: false, failure }) });
+    const overview = overviewOf({ directors: listing([], { type: directorType, isListed: false, failure }) });
     assert.match(formatStatus(overview, false), /no problems in what you may\s+read/);
     for (const name of [undefined, 'a'])
       assert.equal(

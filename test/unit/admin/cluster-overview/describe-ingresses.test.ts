@@ -32,7 +32,9 @@ function describeIngress({
   const classes = isTenant ? undefined : ours;
   const [{ derived, parentRefs }] = routesOfIngresses([record], { classes, events, nowMs: Date.parse(now) });
   const problems = derived.problems.map(({ severity, reason }) => `${severity} ${reason}`);
-  return [derived.explained.state, ...parentRefs.map(({ name }) => `at ${name}`), ...problems].join(', ');
+  return [derived.explainedState.state, ...parentRefs.map(({ name }) => `at ${name}`), ...problems].join(
+    ', ',
+  );
 }
 
 const permitted = (nginx: object) => ({ nginx, spec: { ingressClassName: 'permitted' } });

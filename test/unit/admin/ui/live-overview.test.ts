@@ -2,13 +2,18 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Overview, RealServerOverview, ServiceOverview } from '#overview';
 import { LiveOverview, selectView } from '#ui';
-import type { View } from '../../../../src/admin/ui/view.ts';
+import type { PageView } from '../../../../src/admin/ui/view.ts';
 import { makeOverview, makeProblem, makeService } from './made-source.ts';
 
 /** Follows the steps without waiting. An error ends a stream. @returns the view after each step */
-async function play(first: Overview, steps: (Overview | Error)[], query = '', stepMs = 0): Promise<View[]> {
+async function play(
+  first: Overview,
+  steps: (Overview | Error)[],
+  query = '',
+  stepMs = 0,
+): Promise<PageView[]> {
   const stopped = new AbortController();
-  const views: View[] = [];
+  const views: PageView[] = [];
   // Our clock is an hour ahead of that of the source.
   let nowMs = 3_600_000;
   const source = {
@@ -38,7 +43,7 @@ async function look(
   services: readonly ServiceOverview[],
   query: string,
   parts: Partial<Overview> = {},
-): Promise<View> {
+): Promise<PageView> {
   const [view] = await play(makeOverview(0, { services, ...parts }), [], query);
   assert.ok(view);
   return view;
@@ -46,8 +51,8 @@ async function look(
 
 const many = (count: number, servers: number) =>
   Array.from({ length: count }, (_, n) => makeService(n, servers));
-const namesOf = (view: View) => view.services.items.map(({ object }) => object.name);
-const serversOf = (view: View | undefined) => view?.services.items[0]?.servers.items ?? [];
+const namesOf = (view: PageView) => view.services.items.map(({ object }) => object.name);
+const serversOf = (view: PageView | undefined) => view?.services.items[0]?.servers.items ?? [];
 
 function withServer(
   service: ServiceOverview,
