@@ -1,5 +1,5 @@
 import { parseArgs, type ParseArgsConfig } from 'node:util';
-import { foldText } from './fold-text.ts';
+import { wrapText } from './fold-text.ts';
 
 /** One flag of a command. Only flags that kubectl abbreviates have a `short` form. */
 export interface Flag {
@@ -142,14 +142,14 @@ export function formatCommandHelp(command: Command): string {
   const description = command.description
     .trim()
     .split('\n\n')
-    .map((paragraph) => (paragraph.startsWith(' ') ? paragraph : foldText(paragraph, '', helpWidth)));
+    .map((paragraph) => (paragraph.startsWith(' ') ? paragraph : wrapText(paragraph, '', helpWidth)));
   const rows = [...command.flags.map(describeFlag), ['--help', 'Show this help.'] as const];
   const width = Math.max(...rows.map(([left]) => left.length).filter((length) => length <= maxFlagWidth));
   const flags = rows.map(([left, right]) => {
     const start = `  ${left.padEnd(width)}  `;
     return left.length <= width
-      ? foldText(right, start, helpWidth)
-      : `${start.trimEnd()}\n${foldText(right, ' '.repeat(width + 4), helpWidth)}`;
+      ? wrapText(right, start, helpWidth)
+      : `${start.trimEnd()}\n${wrapText(right, ' '.repeat(width + 4), helpWidth)}`;
   });
   const examples = command.examples.map((line) => `  lvs-operator ${line}`).join('\n');
   return `Usage: lvs-operator ${command.usage}\n\n${description.join('\n\n')}\n\nExamples:\n${examples}\n\nFlags:\n${flags.join('\n')}\n`;

@@ -5,7 +5,7 @@ export const pageWidth = 100;
  * Wraps text between words.
  * @param prefix precedes the text; the following lines are indented by its length.
  */
-export function foldText(text: string, prefix = '', width = pageWidth): string {
+export function wrapText(text: string, prefix = '', width = pageWidth): string {
   const indent = ' '.repeat(prefix.length);
   const lines: string[] = [];
   let line = prefix;

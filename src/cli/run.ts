@@ -14,7 +14,7 @@ import { version } from './version.ts';
 /** @returns the exit status. Only bugs throw, and print a stack trace. */
 export async function runCommandLine(argv: readonly string[], terminal: CommandIo): Promise<number> {
   const io = { ...terminal, err: (text: string) => terminal.err(adaptProgramName(text, terminal)) };
-  const [name, ...rest] = commandFirst(argv);
+  const [name, ...rest] = moveCommandFirst(argv);
   if (name === undefined || name === '--help' || name === '-h' || name === 'help') {
     const topic = name === 'help' ? rest[0] : undefined;
     const command = topic === undefined ? undefined : await findCommand(topic);
@@ -42,7 +42,7 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
     if (error instanceof UsageError) {
       const unknown = /^Unknown option '(--.+)'$/.exec(error.message)?.[1];
       const flags = [...command.flags.map((flag) => `--${flag.name}`), '--help'];
-      const end = unknown === undefined ? '.' : await suggest(unknown, flags);
+      const end = unknown === undefined ? '.' : await formatSuggestion(unknown, flags);
       (await loadUserIo(io)).err(
         `lvs-operator ${command.name}: ${error.message}${end} See: lvs-operator ${command.name} --help\n`,
       );
@@ -61,7 +61,7 @@ export async function runCommandLine(argv: readonly string[], terminal: CommandI
 /** Completes the last of the words after `kubectl lvs`. */
 export async function completePlugin(argv: readonly string[]): Promise<string> {
   const { formatPluginCompletion } = await import('./format/format-completion.ts');
-  return formatPluginCompletion(await loadCommands(), commandFirst(argv.slice(0, -1)), argv.at(-1) ?? '');
+  return formatPluginCompletion(await loadCommands(), moveCommandFirst(argv.slice(0, -1)), argv.at(-1) ?? '');
 }
 
 /** The flags that may precede the command, as in kubectl, and take the next word as their value. */
@@ -76,14 +76,14 @@ const leadingFlags = new Set([
 ]);
 
 /** Moves the name of the command before the flags that precede it. */
-function commandFirst(argv: readonly string[]): readonly string[] {
+function moveCommandFirst(argv: readonly string[]): readonly string[] {
   if (['--help', '-h', '--version'].includes(argv[0] ?? '')) return argv;
   const index = argv.findIndex((word, at) => !word.startsWith('-') && !leadingFlags.has(argv[at - 1] ?? ''));
   return index < 0 ? argv : [...argv.slice(index, index + 1), ...argv.toSpliced(index, 1)];
 }
 
 async function rejectCommand(name: string, io: CommandIo): Promise<number> {
-  const end = await suggest(
+  const end = await formatSuggestion(
     name,
     commands.map((command) => command.name),
   );
@@ -92,7 +92,7 @@ async function rejectCommand(name: string, io: CommandIo): Promise<number> {
 }
 
 /** Returns the end of a sentence about an unknown word: a full stop, or a suggestion of the nearest known word. */
-async function suggest(word: string, known: readonly string[]): Promise<string> {
+async function formatSuggestion(word: string, known: readonly string[]): Promise<string> {
   const { nearestWord } = await import('#api');
   const nearest = nearestWord(word, known);
   return nearest === undefined ? '.' : `; did you mean "${nearest}"?`;

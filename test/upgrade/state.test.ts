@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import path from 'node:path';
 import { describe, it } from 'node:test';
-import { describeOrigin } from '../../src/cli/flags/director-origin.ts';
+import { formatTableOrigin } from '../../src/cli/flags/director-origin.ts';
 import { LastGoodStore } from '../../src/director/state/last-good.ts';
 import { encodeLedger } from '../../src/director/state/ledger-format.ts';
 import { LedgerStore } from '../../src/director/state/ledger.ts';
@@ -152,7 +152,7 @@ function describeFiles(release: string): void {
     syncBuiltinESMExports();
     const table = readSavedTable(
       copy.state,
-      describeOrigin({ strings: { manifests: `${labFolder}/manifests` } }),
+      formatTableOrigin({ strings: { manifests: `${labFolder}/manifests` } }),
     );
     context.mock.restoreAll();
     syncBuiltinESMExports();

@@ -10,7 +10,7 @@ import {
 import { requireString, UsageError, type Command, type CommandInput } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { parseSubject } from '../flags/subject.ts';
-import { viewFlags } from '../flags/view-flags.ts';
+import { hostOrClusterFlags } from '../flags/view-flags.ts';
 import { formatDuration, formatWideTable, wrap } from '../format/screen.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
 
@@ -48,7 +48,7 @@ Exit status: 1 if a director cannot be asked, and otherwise 0, even if nothing m
       default: String(searchLimits.seconds.defaultValue),
     },
     ...outputFlags,
-    ...viewFlags,
+    ...hostOrClusterFlags,
   ],
   takesArguments: false,
   run: async (input, io) => {

@@ -1,11 +1,11 @@
 import { enableCodeCache, restoreTable } from '#restart';
 import { requireOneOf, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
-import { withPackagedPaths } from '../flags/packaged-paths.ts';
+import { withDefaultPackagePaths } from '../flags/packaged-paths.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
-import { describeOrigin } from '../flags/director-origin.ts';
+import { formatTableOrigin } from '../flags/director-origin.ts';
 import { objectSourceFlags, readObjectSource } from '../flags/object-source.ts';
 import { logFlags } from '../flags/log-flags.ts';
-import { withoutOptimizing } from '../process/v8-flags.ts';
+import { withoutV8Optimizers } from '../process/v8-flags.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
 
@@ -56,7 +56,7 @@ environment variable NETLINK_DEBUG=1 to print netlink messages to stderr.`,
     ...logFlags,
   ],
   takesArguments: false,
-  run: (input, io) => runDirectorCommand(withPackagedPaths(input), io),
+  run: (input, io) => runDirectorCommand(withDefaultPackagePaths(input), io),
 };
 
 /** Restores the last IPVS table before most of the code is loaded, because clients are waiting after a reboot. */
@@ -70,12 +70,12 @@ async function runDirectorCommand(input: CommandInput, io: CommandIo): Promise<n
   // This variable marks a helper process that a stopping director has started. The helper runs the director's Stop
   // hooks unless the director is restarted (`stop-hook-process.ts`).
   if (io.env['LVS_AWAITS_RESTART'] !== undefined)
-    return (await import('../process/stop-hook-process.ts')).takeStopHooks(input, io, stopped);
+    return (await import('../process/stop-hook-process.ts')).runStopHookHelper(input, io, stopped);
   // The origin identifies this director's object source and configuration. A table that was saved with another origin
   // is not restored.
-  const origin = describeOrigin(input);
+  const origin = formatTableOrigin(input);
   const stateDirectory = requireString(input, 'state-dir');
-  const restored = await withoutOptimizing(() =>
+  const restored = await withoutV8Optimizers(() =>
     restoreTable({ stateDirectory, origin, clock: systemClock }),
   );
   enableCodeCache(stateDirectory);

@@ -3,7 +3,7 @@ import { runHostChecks, type CheckResult } from '#doctor';
 import { requireOneOf, requireString, type Command } from '../command.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { findPackagedPath, packagedPaths } from '../flags/packaged-paths.ts';
-import { foldText } from '../fold-text.ts';
+import { wrapText } from '../fold-text.ts';
 
 export const doctorCommand: Command = {
   name: 'doctor',
@@ -70,6 +70,6 @@ function formatResult(result: CheckResult): string {
   const indent = ' '.repeat(start.length);
   // An indented line is a command, which stays whole so that it can be copied.
   const fold = (line: string, index: number): string =>
-    line.startsWith('  ') ? indent + line : foldText(line, index === 0 ? start : indent);
+    line.startsWith('  ') ? indent + line : wrapText(line, index === 0 ? start : indent);
   return `${lines.map(fold).join('\n')}\n`;
 }

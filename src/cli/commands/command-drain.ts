@@ -5,10 +5,10 @@ import { drainInCluster } from './drain-in-cluster.ts';
 import { drainLocalDirector } from './drain-local-director.ts';
 import { drainServerOnHost, parseServerAddress } from './drain-server.ts';
 import { UsageError, type Command, type CommandInput, type CommandIo } from '../command.ts';
-import { clusterFlags, isClusterNamed } from '../flags/cluster-flags.ts';
+import { clusterFlags, isClusterRequested } from '../flags/cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { parseSubject, type CommandSubject } from '../flags/subject.ts';
-import { chooseCluster, findHost, hasCluster, readNamespace } from '../flags/view-flags.ts';
+import { chooseCluster, findHostTarget, hasCluster, readNamespace } from '../flags/view-flags.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 
 const defaultStateDirectory = String(stateDirFlag.default);
@@ -96,7 +96,7 @@ async function runDrainCommand(input: CommandInput, io: CommandIo, isDrain: bool
   const waitSignal = input.booleans['wait'] === true ? stopSignal() : undefined;
   if (kind === 'Server') {
     const ip = parseServerAddress(name);
-    const host = findHost(input, io);
+    const host = findHostTarget(input, io);
     if ((host?.namespace ?? 'default') !== 'default')
       throw new UsageError('on a host, a server drains in all namespaces; omit -n');
     if (isDrain && ipOf({ address: name }) !== name)
@@ -136,7 +136,7 @@ function stopSignal(): AbortSignal {
 function isLocalDirector({ kind, name }: CommandSubject, input: CommandInput, io: CommandIo): boolean {
   if (kind !== 'Director') return false;
   const isHostNamed = input.strings['state-dir'] !== undefined && io.isPlugin !== true;
-  if (!isHostNamed && isClusterNamed(input, io)) {
+  if (!isHostNamed && isClusterRequested(input, io)) {
     if (name === undefined) throw new UsageError('name a director of the cluster: director NAME');
     return false;
   }

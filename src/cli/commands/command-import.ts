@@ -23,7 +23,7 @@ import {
   type CommandInput,
   type CommandIo,
 } from '../command.ts';
-import { tryImport } from './try-result.ts';
+import { findStartBlockers } from './try-result.ts';
 
 const sourceFlags = [...new Set(importers.flatMap(({ flags }) => flags))].map((flag) => {
   const sources = importers.filter(({ flags }) => flags.includes(flag)).map(({ name }) => name);
@@ -117,17 +117,18 @@ async function runImport(input: CommandInput, io: CommandIo): Promise<number> {
   if (path === undefined || rest.length > 0) throw new UsageError('name one file, or - for standard input');
   const settings = readSettings(input, importer);
   const name = nameOfInput(path);
-  const read = readInput(path, { fallsBackToLatin1: true });
-  if (!read.ok) throw new LvsError('LVS_IMPORT_INVALID', `${name}:${read.line}: ${read.message}`);
+  const inputText = readInput(path, { fallsBackToLatin1: true });
+  if (!inputText.ok)
+    throw new LvsError('LVS_IMPORT_INVALID', `${name}:${inputText.line}: ${inputText.message}`);
 
   const converted = importer.convert({
     ...settings,
-    file: { name, text: read.text },
+    file: { name, text: inputText.text },
     files,
     readIptablesSave,
   });
   const startBlockers =
-    settings.target === 'files' ? await tryImport(converted, input.strings['output']) : [];
+    settings.target === 'files' ? await findStartBlockers(converted, input.strings['output']) : [];
   const result = { ...converted, notes: [...converted.notes, ...startBlockers] };
   // A note tells the user of a difference from the source, or only informs.
   const notes = [...result.notes, ...result.objects.flatMap((object) => object.notes)];

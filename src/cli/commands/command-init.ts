@@ -15,22 +15,22 @@ import { validateManifests } from '#director';
 import { groupResources, readManifestPaths } from '#manifests';
 import { requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import {
-  firstServiceFlags,
-  readFirstService,
-  type FirstService,
+  initialServiceFlags,
+  readInitialService,
+  type InitialService,
   type OwnAddress,
 } from '../flags/first-service-flags.ts';
-import { packagedFolder } from '../flags/packaged-paths.ts';
+import { packagedConfigFolder } from '../flags/packaged-paths.ts';
 import { readConfiguration } from '../flags/read-configuration.ts';
-import { foldText } from '../fold-text.ts';
+import { wrapText } from '../fold-text.ts';
 import {
-  describeNeeds,
+  describeNetworkRequirements,
   emptyConfiguration,
   formatFailover,
   formatManifests,
 } from '../format/format-first-service.ts';
 import { listOwnSubnets } from '../process/host-addresses.ts';
-import { tryFirstService } from './try-result.ts';
+import { checkFirstService } from './try-result.ts';
 
 export const initCommand: Command = {
   name: 'init',
@@ -47,21 +47,21 @@ to add a service, also on another port of the same VIP.`,
     'init 192.0.2.10:80 198.51.100.11:8080 --peer 192.0.2.2',
   ],
   flags: [
-    ...firstServiceFlags,
+    ...initialServiceFlags,
     {
       name: 'output',
       type: 'string',
       placeholder: 'DIR',
       description: 'Write DIR/manifests/NAME.yaml and DIR/director.yaml.',
-      default: packagedFolder,
+      default: packagedConfigFolder,
     },
   ],
   takesArguments: true,
-  run: (input, io) => runInit(input, io, { addresses: listOwnSubnets(), tryService: tryFirstService }),
+  run: (input, io) => runInit(input, io, { addresses: listOwnSubnets(), tryService: checkFirstService }),
 };
 
 /** Text for a new file, or for the end of one. */
-interface Addition {
+interface FileAddition {
   readonly path: string;
   readonly text: string;
   readonly isNew: boolean;
@@ -70,7 +70,7 @@ interface Addition {
 /** What `init` needs from the host, which tests replace: its addresses, and a trial of the new service. */
 interface HostAccess {
   readonly addresses: readonly OwnAddress[];
-  readonly tryService: typeof tryFirstService;
+  readonly tryService: typeof checkFirstService;
 }
 
 export async function runInit(input: CommandInput, io: CommandIo, host: HostAccess): Promise<number> {
@@ -79,7 +79,7 @@ export async function runInit(input: CommandInput, io: CommandIo, host: HostAcce
   // there.
   const vips = listVips(folder);
   const ownAddresses = host.addresses.filter(({ ip }) => !vips.includes(ip));
-  const service = readFirstService(input, ownAddresses);
+  const service = readInitialService(input, ownAddresses);
   const manifests = {
     path: join(folder, 'manifests', `${service.name}.yaml`),
     text: formatManifests(service),
@@ -94,16 +94,21 @@ export async function runInit(input: CommandInput, io: CommandIo, host: HostAcce
   for (const addition of additions) write(addition);
   const paragraphs = [
     additions.map(({ path, isNew }) => `${isNew ? 'Wrote' : 'Added failover to'} ${path}.`).join(' '),
-    ...describeNeeds(service, ownAddresses),
+    ...describeNetworkRequirements(service, ownAddresses),
     ...describeStart(service, folder),
   ];
   io.out(
-    `${paragraphs.map((paragraph) => (paragraph.startsWith(' ') ? paragraph : foldText(paragraph, '', 80))).join('\n\n')}\n`,
+    `${paragraphs.map((paragraph) => (paragraph.startsWith(' ') ? paragraph : wrapText(paragraph, '', 80))).join('\n\n')}\n`,
   );
   const configuration = readConfiguration(join(folder, 'director.yaml'));
-  const isVipKnown = vips.includes(service.vip.ip);
-  for (const warning of await host.tryService({ service, file: manifests.path, configuration, isVipKnown }))
-    io.err(`\n${foldText(`Warning: ${warning}`, '', 80)}\n`);
+  const isVipInOtherManifests = vips.includes(service.vip.ip);
+  for (const warning of await host.tryService({
+    service,
+    file: manifests.path,
+    configuration,
+    isVipInOtherManifests,
+  }))
+    io.err(`\n${wrapText(`Warning: ${warning}`, '', 80)}\n`);
   return 0;
 }
 
@@ -125,7 +130,7 @@ function nothingWrittenError(cause: string, hint = 'Nothing was written.'): LvsE
 }
 
 /** Returns what must be written to director.yaml, or undefined if the file needs no change. */
-function planSettings(path: string, service: FirstService): Addition | undefined {
+function planSettings(path: string, service: InitialService): FileAddition | undefined {
   const failover = service.directors.length === 0 ? '' : `\n${formatFailover(service)}`;
   if (!existsSync(path)) return { path, text: emptyConfiguration + failover, isNew: true };
   const existingFailover = readConfiguration(path).failover;
@@ -141,8 +146,8 @@ function planSettings(path: string, service: FirstService): Addition | undefined
 /** Validates the result before anything is written, because a running director would read the files at once. */
 function findNewErrors(
   folder: string,
-  manifests: Addition,
-  settings: Addition | undefined,
+  manifests: FileAddition,
+  settings: FileAddition | undefined,
 ): readonly string[] {
   const trialFolder = mkdtempSync(join(tmpdir(), 'lvs-init-'));
   try {
@@ -168,7 +173,7 @@ function findNewErrors(
   }
 }
 
-function write({ path, text, isNew }: Addition): void {
+function write({ path, text, isNew }: FileAddition): void {
   try {
     mkdirSync(dirname(path), { recursive: true });
     if (isNew) writeFileSync(path, text, { flag: 'wx' });
@@ -182,9 +187,9 @@ function write({ path, text, isNew }: Addition): void {
   }
 }
 
-function describeStart({ directors }: FirstService, folder: string): readonly string[] {
+function describeStart({ directors }: InitialService, folder: string): readonly string[] {
   const unit = 'lvs-operator-director';
-  const isPackaged = folder === packagedFolder;
+  const isPackaged = folder === packagedConfigFolder;
   const manualStartCommand = `  lvs-operator director --manifests ${folder}/manifests --config ${folder}/director.yaml`;
   if (directors.length === 0)
     return [
@@ -193,9 +198,9 @@ function describeStart({ directors }: FirstService, folder: string): readonly st
     ];
   return [
     'The directors authenticate their messages with a key, which both need. Make it once, unless it exists:',
-    `  (set -C; umask 077; head -c 32 /dev/urandom | base64 >${packagedFolder}/peer.key)`,
+    `  (set -C; umask 077; head -c 32 /dev/urandom | base64 >${packagedConfigFolder}/peer.key)`,
     `Copy ${isPackaged ? `${folder} with that key` : `${folder} and that key`} to the other director, and keep the permissions:`,
-    [...new Set([folder, ...(isPackaged ? [] : [`${packagedFolder}/peer.key`])])]
+    [...new Set([folder, ...(isPackaged ? [] : [`${packagedConfigFolder}/peer.key`])])]
       .map((path) => `  scp -pr ${path} root@OTHER:${dirname(path)}/`)
       .join('\n'),
     'Then run on both:',

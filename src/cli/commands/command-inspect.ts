@@ -8,7 +8,7 @@ import {
 } from '#overview';
 import type { Command, CommandInput, CommandIo } from '../command.ts';
 import { isJson, outputFlags, readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
-import { viewFlags } from '../flags/view-flags.ts';
+import { hostOrClusterFlags } from '../flags/view-flags.ts';
 import {
   formatDirector,
   formatListenerSet,
@@ -46,7 +46,7 @@ shows what statuses and events hold, and names what is missing.
 
 Exit status: 0 if the object serves clients, even if it is degraded. Otherwise 1.`,
   flags: [
-    ...viewFlags,
+    ...hostOrClusterFlags,
     ...outputFlags,
     schemaVersionFlag,
     {

@@ -56,7 +56,6 @@ async function runNodeTunnel(input: CommandInput, io: CommandIo): Promise<number
     ...(sink === undefined ? {} : { debug: { sink } }),
   });
   try {
-    // `ensureSetup` creates whatever is missing from the tunnel's setup, and returns what it has changed.
     logger.info('node tunnel is ready', { made: tunnel.ensureSetup() });
     while (!stop.signal.aborted) {
       await pause(systemTimers, pollMs, stop.signal);

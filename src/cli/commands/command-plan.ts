@@ -3,7 +3,7 @@ import { systemTimers } from '#kube';
 import { formatPrintableJson } from '#overview';
 import { previewSwitch } from '#switch';
 import { requireString, type Command } from '../command.ts';
-import { withPackagedPaths } from '../flags/packaged-paths.ts';
+import { withDefaultPackagePaths } from '../flags/packaged-paths.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { withYamlParser } from '../flags/cluster-flags.ts';
 import { configFlag, stateDirFlag } from '../flags/common-flags.ts';
@@ -34,7 +34,7 @@ Exit status: 0 without changes, 3 with changes, 1 after an error.`,
   flags: [...objectSourceFlags, stateDirFlag, configFlag, ...outputFlags],
   takesArguments: false,
   run: async (rawInput, io) => {
-    const input = withPackagedPaths(rawInput);
+    const input = withDefaultPackagePaths(rawInput);
     const asJson = isJson(input);
     const objectSource = readObjectSource(input, io);
     const options: PreviewOptions = {

@@ -11,7 +11,7 @@ import {
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { askConnections, askStats } from '../process/ask-stats.ts';
 import { untilOutputCloses } from '../process/output-closed.ts';
-import { kindOf, splitSubject } from '../flags/subject.ts';
+import { parseKindWord, splitSubject } from '../flags/subject.ts';
 
 /** For each value of `--detail`, the level of detail that is requested from the director. */
 const details: Readonly<Record<string, StatsQuery['detail']>> = {
@@ -72,7 +72,7 @@ Exit status: 1 if the director does not respond.`,
 function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
   const detail = details[requireOneOf(input, 'detail', Object.keys(details))] ?? 'Services';
   const virtualServiceKeys = input.positionals.flatMap((word) =>
-    keysOf(word, requireString(input, 'namespace')),
+    listPossibleServiceKeys(word, requireString(input, 'namespace')),
   );
   const isStream = input.strings['interval'] !== undefined;
   const intervalMs = isStream ? 1000 * readNumber(input, 'interval', 0.1, 3600) : 0;
@@ -99,10 +99,10 @@ function runStatsCommand(input: CommandInput, io: CommandIo): Promise<number> {
  * Returns the keys of the VirtualServices that an argument may mean. In `service/web`, `service` may be a kind or a
  * namespace, so both keys are returned. Directors ignore the one that does not exist.
  */
-function keysOf(word: string, namespace: string): readonly string[] {
+function listPossibleServiceKeys(word: string, namespace: string): readonly string[] {
   const [first = '', ...rest] = splitSubject([word]);
   if (rest.length === 0) return [`${namespace}/${word}`];
-  const isKind = ['VirtualService', 'Service'].includes(kindOf(first) ?? '');
+  const isKind = ['VirtualService', 'Service'].includes(parseKindWord(first) ?? '');
   return isKind ? [word, [namespace, ...rest].slice(-2).join('/')] : [word];
 }
 

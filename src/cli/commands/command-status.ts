@@ -1,9 +1,9 @@
 import { formatPrintableJson } from '#overview';
 import { requireOneOf, type Command } from '../command.ts';
 import { readSchemaVersion, schemaVersionFlag } from '../flags/output-flags.ts';
-import { chooseTarget, viewFlags } from '../flags/view-flags.ts';
+import { chooseTarget, hostOrClusterFlags } from '../flags/view-flags.ts';
 import { formatStatus, isClusterHealthy } from '../format/format-status.ts';
-import { openCluster } from '../overview/open-source.ts';
+import { openClusterOverview } from '../overview/open-source.ts';
 import { adaptProgramName } from '../program-name.ts';
 import { showHost } from './show-host.ts';
 
@@ -39,7 +39,7 @@ if the API server or a director does not respond. On a host: 0 if every virtual 
       description: 'Print the overview. With schema version 1, a host prints its status file instead.',
     },
     schemaVersionFlag,
-    ...viewFlags,
+    ...hostOrClusterFlags,
   ],
   takesArguments: false,
   run: async (input, io) => {
@@ -51,7 +51,7 @@ if the API server or a director does not respond. On a host: 0 if every virtual 
     const target = await chooseTarget(input, io);
     if (target.kind === 'host')
       return showHost(target, { json: asJson ? schemaVersion : undefined, isWide }, io);
-    const source = openCluster(target, input);
+    const source = openClusterOverview(target, input);
     try {
       const overview = await source.read({ namespace: target.namespace, detail: 'Services' });
       io.out(

@@ -5,9 +5,9 @@ import { Bundle, collectCluster, collectHost } from '#support-bundle';
 import type { Command, CommandInput, CommandIo } from '../command.ts';
 import { configFlag } from '../flags/common-flags.ts';
 import { findPackagedPath } from '../flags/packaged-paths.ts';
-import { chooseTarget, viewFlags } from '../flags/view-flags.ts';
+import { chooseTarget, hostOrClusterFlags } from '../flags/view-flags.ts';
 import { openHostSource } from '../overview/host-source.ts';
-import { openCluster } from '../overview/open-source.ts';
+import { openClusterOverview } from '../overview/open-source.ts';
 import { systemClock } from '../system-clock.ts';
 import { version } from '../version.ts';
 
@@ -37,7 +37,7 @@ Exit status: 0 if the archive was written.`,
       description: `Directory of a host's manifests. ${defaultHelpText}`,
     },
     { ...configFlag, description: `Configuration file of a host. ${defaultHelpText}` },
-    ...viewFlags,
+    ...hostOrClusterFlags,
   ],
   takesArguments: false,
   run: async (input, io) => {
@@ -64,7 +64,7 @@ async function collect(input: CommandInput, io: CommandIo): Promise<Bundle> {
   const target = await chooseTarget(input, io);
   const { namespace } = target;
   const bundle = new Bundle();
-  const source = target.kind === 'host' ? openHostSource(target) : openCluster(target, input);
+  const source = target.kind === 'host' ? openHostSource(target) : openClusterOverview(target, input);
   try {
     await bundle.add('version.json', () => ({
       version,

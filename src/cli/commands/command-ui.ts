@@ -1,7 +1,7 @@
 import { systemTimers } from '#kube';
 import { findClient, LiveOverview, readPageFiles, selectView, servePage } from '#ui';
 import { UsageError, type Command, type CommandInput } from '../command.ts';
-import { viewFlags } from '../flags/view-flags.ts';
+import { hostOrClusterFlags } from '../flags/view-flags.ts';
 import { openOverviewSource } from '../overview/open-source.ts';
 import { waitForStop } from '../process/stop-signal.ts';
 import { systemClock } from '../system-clock.ts';
@@ -21,7 +21,7 @@ open the page from another host, forward any local port and use that one in the 
 
   ssh -L 8080:127.0.0.1:${defaultPort} HOST`,
   flags: [
-    ...viewFlags,
+    ...hostOrClusterFlags,
     {
       name: 'port',
       type: 'string',

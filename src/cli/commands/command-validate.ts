@@ -5,7 +5,7 @@ import { readManifestPaths, type SeverityCounts, type Severity, type ManifestRea
 import { formatPrintableJson } from '#overview';
 import { validateRoutes } from '#switch';
 import { requireOneOf, UsageError, type Command, type CommandIo } from '../command.ts';
-import { withPackagedPaths } from '../flags/packaged-paths.ts';
+import { withDefaultPackagePaths } from '../flags/packaged-paths.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { configFlag } from '../flags/common-flags.ts';
 import { readChartValues } from '../flags/read-chart-values.ts';
@@ -57,7 +57,7 @@ Exit status: 0 without errors, 1 with errors.`,
   takesArguments: true,
   run: (rawInput, io) => {
     const isCluster = requireOneOf(rawInput, 'to', ['files', 'cluster']) === 'cluster';
-    const input = isCluster ? rawInput : withPackagedPaths(rawInput);
+    const input = isCluster ? rawInput : withDefaultPackagePaths(rawInput);
     const asJson = isJson(input);
     const paths = [...input.positionals, ...[input.strings['manifests'] ?? []].flat()];
     if (paths.length === 0) throw new UsageError('name at least one file or folder');
@@ -116,6 +116,7 @@ Exit status: 0 without errors, 1 with errors.`,
 
 type IngressResults = ReturnType<typeof validateForCluster>['ingresses'];
 
+/** Counts the Ingresses by how they would be served. The requests of a `Closed` one would fail, in whole or in part. */
 function formatIngressSummary(ingresses: IngressResults): string {
   if (ingresses.length === 0) return '';
   const {

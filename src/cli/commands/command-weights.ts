@@ -4,13 +4,17 @@ import { formatErrorForUser, objectKey, tryParseIpAddress } from '#base';
 import type { ClusterConnection } from '#cluster';
 import { defaultLeaseName } from '#controller';
 import type { WeightsExplanation } from '#weight-pools';
-import { clusterFlags, isClusterNamed } from '../flags/cluster-flags.ts';
+import { clusterFlags, isClusterRequested } from '../flags/cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from '../flags/common-flags.ts';
 import { UsageError, requireString, type Command, type CommandInput, type CommandIo } from '../command.ts';
 import { isJson, outputFlags } from '../flags/output-flags.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
-import { foldText } from '../fold-text.ts';
-import { formatExplanation, formatFromStatuses, formatStatic } from '../format/format-weights.ts';
+import { wrapText } from '../fold-text.ts';
+import {
+  formatWeightsExplanation,
+  formatWeightsFromStatuses,
+  formatStaticWeights,
+} from '../format/format-weights.ts';
 import { weightsAdvice } from '../format/weights-advice.ts';
 import type { WeightsResponse, WeightsRequest } from './weights-query.ts';
 import {
@@ -21,7 +25,7 @@ import {
 } from './weights-subject.ts';
 import { ipOf } from '#overview';
 import { withResolvedNamespace } from '../flags/find-namespace.ts';
-import { kindOf, parseSubject, type CommandSubject } from '../flags/subject.ts';
+import { parseKindWord, parseSubject, type CommandSubject } from '../flags/subject.ts';
 import { chooseCluster, readNamespace } from '../flags/view-flags.ts';
 
 /** Where the chart's controller has its control socket. */
@@ -113,7 +117,7 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
   });
   if (response.explanation !== undefined) {
     const { explanation } = response;
-    io.out(asJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatExplanation(explanation));
+    io.out(asJson ? `${JSON.stringify(explanation, undefined, 2)}\n` : formatWeightsExplanation(explanation));
     return 0;
   }
   if (folder !== undefined || response.isFinal === true) {
@@ -128,7 +132,7 @@ async function runWeightsCommand(input: CommandInput, io: CommandIo): Promise<nu
  * otherwise a director's.
  */
 function findLocalFolder(input: CommandInput, io: CommandIo): string {
-  return isClusterNamed(input, io) || existsSync(controlSocketFile(controllerSocketFolder))
+  return isClusterRequested(input, io) || existsSync(controlSocketFile(controllerSocketFolder))
     ? controllerSocketFolder
     : String(stateDirFlag.default);
 }
@@ -145,7 +149,7 @@ function readArguments({ positionals }: CommandInput): {
   const parse = (address: string): string | undefined => tryParseIpAddress(ipOf({ address }));
   // The API group is cut off. A kind of another project with the same name as one of ours then counts as a kind here,
   // so that `parseSubject` rejects it with a fitting message.
-  const isKind = kindOf(first.replace(/\.[^/]*/, '')) !== undefined;
+  const isKind = parseKindWord(first.replace(/\.[^/]*/, '')) !== undefined;
   const subjectWordCount = isKind && second !== undefined && parse(second) === undefined ? 2 : 1;
   return {
     subject: parseSubject(
@@ -220,7 +224,7 @@ async function explainFromStatuses(
     const { metadata, spec } = virtualService;
     const query = { namespace: metadata.namespace, name: metadata.name, addresses };
     if (!asJson && (!hasAdvisedWeights(spec) || findLoadWeightProblem(spec.scheduler) !== undefined)) {
-      io.out(formatStatic(virtualService, realServers));
+      io.out(formatStaticWeights(virtualService, realServers));
       return 0;
     }
     const leader = await findLeader(connection.client, {
@@ -230,7 +234,7 @@ async function explainFromStatuses(
     const leaderHint =
       'pod' in leader
         ? `For measurements and steps, query the leading controller:\n  ${execLine(leader, query, input)}`
-        : foldText(`Only the leading controller has measurements and steps. ${leader.why}`);
+        : wrapText(`Only the leading controller has measurements and steps. ${leader.why}`);
     if (asJson) {
       const { stdout, failure } =
         'pod' in leader
@@ -240,7 +244,7 @@ async function explainFromStatuses(
       else io.out(stdout);
       return failure === undefined ? 0 : 1;
     }
-    io.out(`${formatFromStatuses(virtualService, realServers, addresses)}\n${leaderHint}\n`);
+    io.out(`${formatWeightsFromStatuses(virtualService, realServers, addresses)}\n${leaderHint}\n`);
     return 0;
   } finally {
     await connection.close();
@@ -260,7 +264,7 @@ async function askLeader(
   try {
     return await connection.exec({ namespace, pod, container, command, timeoutMs: execTimeoutMs });
   } catch (error) {
-    const why = foldText(
+    const why = wrapText(
       `The leading controller cannot be queried. ${formatErrorForUser(error)} This needs permission to get and ` +
         `create pods/exec in ${namespace}. A user who has it can run:`,
     );

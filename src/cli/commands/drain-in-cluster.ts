@@ -17,8 +17,8 @@ import { withResolvedNamespace } from '../flags/find-namespace.ts';
 import type { CommandSubject } from '../flags/subject.ts';
 import type { ClusterTarget } from '../flags/view-flags.ts';
 import { awaitDrained, readDirectorDrain } from './await-drained.ts';
-import { describeDrainResult, parseServerAddress, warnOfUnserved } from './drain-server.ts';
-import { noteNodeAddresses, ownHostNote, warnBeforeDrain } from './find-successor.ts';
+import { describeDrainResult, parseServerAddress, warnOfServicesWithoutServers } from './drain-server.ts';
+import { describeServedNodeAddresses, localClientsRefusedNote, warnBeforeDrain } from './find-successor.ts';
 
 interface ClusterDrain {
   readonly target: ClusterTarget;
@@ -40,7 +40,7 @@ export async function drainInCluster(subject: CommandSubject, drain: ClusterDrai
   const watches = changed.map((drained) => new DrainWatch(target.connection, drained));
   try {
     const effects = await Promise.all(watches.map((watch) => watch.readEffects()));
-    warnOfUnserved(
+    warnOfServicesWithoutServers(
       effects.flatMap(({ unserved }) => unserved),
       io,
     );
@@ -71,8 +71,9 @@ async function drainDirector(
   io.out(
     `Director ${name} ${isDrain ? 'drains: it takes no new connections' : 'takes new connections again'}.\n`,
   );
-  // `ownHostNote` tells the user that a drained director also refuses the connections of its own host to VIPs.
-  if (isDrain) io.out((await noteNodeAddresses(connection, name).catch(() => '')) + ownHostNote);
+  // `localClientsRefusedNote` tells the user that a drained director also refuses the connections of its own host to VIPs.
+  if (isDrain)
+    io.out((await describeServedNodeAddresses(connection, name).catch(() => '')) + localClientsRefusedNote);
   if (signal === undefined) return 0;
   const directorDrain = { connection, name, generation: Number(metadata['generation']), signal };
   return awaitDrained(() => readDirectorDrain(directorDrain), { subject: `Director ${name}`, io, signal });

@@ -5,7 +5,7 @@ import { systemTimers } from '#kube';
 import type { CommandIo } from '../command.ts';
 import { askControlSocket, controlSocketFile } from '../process/control-socket.ts';
 import type { DrainRequest, DrainResponse } from '../process/drain-requests.ts';
-import { noSuccessorWarning, ownHostNote } from './find-successor.ts';
+import { noSuccessorWarning, localClientsRefusedNote } from './find-successor.ts';
 
 export interface LocalDrain {
   readonly stateDirectory: string;
@@ -48,8 +48,7 @@ export async function drainLocalDirector(drain: LocalDrain): Promise<number> {
         ? 'This director takes new connections again.\n'
         : 'This director drains: it takes no new connections.\n',
     );
-    // This note says that a drained director also refuses the connections of its own host to VIPs.
-    if (maintenance !== null) io.out(ownHostNote);
+    if (maintenance !== null) io.out(localClientsRefusedNote);
     if (maintenance !== null && !hasSuccessor) io.err(noSuccessorWarning);
     if (waitSignal !== undefined) await awaitLastConnection(drain, waitSignal);
     return 0;

@@ -1,4 +1,7 @@
-/** `drain server` and `undrain server`, which take out one address. */
+/**
+ * A run of `drain server` or `undrain server`, which stop or resume new connections to the real servers with one
+ * address.
+ */
 import { join } from 'node:path';
 import { formatObjectRef } from '#api';
 import { formatErrorForUser, isLvsError, LvsError, pause, tryParseIpAddress, type IpAddress } from '#base';
@@ -9,7 +12,7 @@ import { withFileLock } from '#restart';
 import { UsageError, type CommandIo } from '../command.ts';
 import { openHostSource } from '../overview/host-source.ts';
 
-interface ServerDrain {
+interface ServerDrainCommand {
   readonly ip: IpAddress;
   readonly isDrain: boolean;
   readonly io: Pick<CommandIo, 'out' | 'err'>;
@@ -32,7 +35,7 @@ export function parseServerAddress(address: string): IpAddress {
  * @returns the exit status
  */
 export async function drainServerOnHost(
-  { ip, isDrain, io }: ServerDrain,
+  { ip, isDrain, io }: ServerDrainCommand,
   stateDirectory: string,
   waitSignal: AbortSignal | undefined,
 ): Promise<number> {
@@ -48,18 +51,18 @@ export async function drainServerOnHost(
     });
   } catch (cause) {
     if (isLvsError(cause, 'LVS_CONFIG_INVALID')) throw cause;
-    throw failure(`The drain cannot be stored: ${formatErrorForUser(cause)}.`, 'Run it as root.');
+    throw commandError(`The drain cannot be stored: ${formatErrorForUser(cause)}.`, 'Run it as root.');
   }
   const hasState = async (...states: readonly RealServerOverview['state'][]): Promise<boolean> =>
     listServersWithIp(await read(), ip).some(({ state }) => states.includes(state));
   const signal = waitSignal ?? new AbortController().signal;
   for (let attempt = 0; isDrain && (await hasState('Serving')); attempt++) {
     if (attempt === maxAttempts || signal.aborted)
-      throw failure('The drain is stored, but not applied yet.', 'See "lvs-operator status".');
+      throw commandError('The drain is stored, but not applied yet.', 'See "lvs-operator status".');
     await pause(systemTimers, intervalMs, signal);
   }
   io.out(describeDrainResult(`Server ${ip}`, isDrain));
-  if (isDrain) warnOfUnserved(findUnserved(ip, before, await read()), io);
+  if (isDrain) warnOfServicesWithoutServers(findUnservedServices(ip, before, await read()), io);
   // In the overview of a host, the first director is this one.
   const peers = before.directors.slice(1).map(({ name, address = name }) => address);
   if (peers.length > 0) io.out(`This applies to this host only. Run the same on ${peers.join(', ')}.\n`);
@@ -68,7 +71,7 @@ export async function drainServerOnHost(
   const latest = deadlines.toSorted().at(-1);
   if (latest !== undefined) io.err(`Waiting for its connections to end, until ${latest} at the latest.\n`);
   while (await hasState('Serving', 'Draining')) {
-    if (signal.aborted) throw failure('Stopped waiting.', 'The server is still draining.');
+    if (signal.aborted) throw commandError('Stopped waiting.', 'The server is still draining.');
     await pause(systemTimers, 2 * intervalMs, signal);
   }
   io.out('The drain has ended.\n');
@@ -83,17 +86,17 @@ function listDrained(stateDirectory: string): readonly IpAddress[] {
   const { value, problem, isForbidden } = readDrainedServers(stateDirectory);
   if (problem === undefined) return value?.addresses ?? [];
   throw isForbidden === true
-    ? failure('The list of drained servers cannot be read.', 'Run it as root.')
-    : failure(problem, 'Repair that file, or remove it to end all drains of this command.');
+    ? commandError('The list of drained servers cannot be read.', 'Run it as root.')
+    : commandError(problem, 'Repair that file, or remove it to end all drains of this command.');
 }
 
 /**
  * Checks an address that is not drained yet. Throws for an undrain, and if no real server has the address, so that a
  * mistyped address is not reported as drained.
  */
-function requireDrainable(overview: Overview, { ip, isDrain }: Omit<ServerDrain, 'io'>): void {
+function requireDrainable(overview: Overview, { ip, isDrain }: Omit<ServerDrainCommand, 'io'>): void {
   if (!isDrain)
-    throw failure(
+    throw commandError(
       `No command has drained ${ip} on this host.`,
       'Check "state" and "drainedAddresses" in its RealServer.',
     );
@@ -101,11 +104,11 @@ function requireDrainable(overview: Overview, { ip, isDrain }: Omit<ServerDrain,
   // A gap notes something that could not be read, which may be why no server was found.
   const [gap] = overview.gaps;
   throw gap === undefined
-    ? failure(
+    ? commandError(
         `No real server has the address ${ip}.`,
         '"lvs-operator inspect vs/NAME" lists those of a service.',
       )
-    : failure(gap.message, 'Run it as root, while the director runs.');
+    : commandError(gap.message, 'Run it as root, while the director runs.');
 }
 
 /** Lists the real servers with this address. Sorry servers, which belong to a VirtualService itself, are left out. */
@@ -122,7 +125,7 @@ function listServersWithIp(
  * Names the services that the drain leaves without a serving server. Each port and each backend of the L7 switch is
  * checked by itself, and a sorry server does not count.
  */
-function findUnserved(ip: IpAddress, before: Overview, after: Overview): readonly string[] {
+function findUnservedServices(ip: IpAddress, before: Overview, after: Overview): readonly string[] {
   const serviceKeyOf = ({ backend, ipvsService }: RealServerOverview): string => backend ?? ipvsService ?? '';
   const served = new Set(
     after.services
@@ -130,7 +133,7 @@ function findUnserved(ip: IpAddress, before: Overview, after: Overview): readonl
       .filter(({ state, object }) => state === 'Serving' && object?.kind !== 'VirtualService')
       .map(serviceKeyOf),
   );
-  // Without live figures, the servers that work are unknown.
+  // The live figures come from the running director. Without them, it is unknown which servers work.
   if (after.gaps.some(({ subject }) => subject === 'live figures')) return [];
   return before.services.flatMap((service) => {
     const unservedKeys = new Set(
@@ -144,7 +147,7 @@ function findUnserved(ip: IpAddress, before: Overview, after: Overview): readonl
   });
 }
 
-export function warnOfUnserved(services: readonly string[], io: Pick<CommandIo, 'err'>): void {
+export function warnOfServicesWithoutServers(services: readonly string[], io: Pick<CommandIo, 'err'>): void {
   for (const service of new Set(services))
     io.err(
       `Warning: ${service} has no real server left for new clients. "lvs-operator undrain" brings one back.\n`,
@@ -155,6 +158,6 @@ export function describeDrainResult(subject: string, isDrain: boolean): string {
   return `${subject} ${isDrain ? 'drains: it gets no new connections' : 'no longer drains'}.\n`;
 }
 
-function failure(message: string, hint: string): LvsError {
+function commandError(message: string, hint: string): LvsError {
   return new LvsError('LVS_CONFIG_INVALID', message, { hint });
 }

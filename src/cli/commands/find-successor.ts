@@ -17,7 +17,7 @@ export const noSuccessorWarning =
  * The note that a drained director also refuses its own host. It goes to stdout, because scripts take any text on
  * stderr as a reason to stop.
  */
-export const ownHostNote =
+export const localClientsRefusedNote =
   'It also refuses the connections of its own host to VIPs.\n"lvs-operator drain --help" has a way around that.\n';
 
 const maxWarnings = 5;
@@ -63,8 +63,14 @@ export async function warnBeforeDrain(
   );
 }
 
-/** Says which addresses of its node a drained director goes on serving. @throws if the user may not read them */
-export async function noteNodeAddresses({ client }: ClusterConnection, name: string): Promise<string> {
+/**
+ * Says which addresses of its node a drained director goes on serving.
+ * @throws if the user may not read the AddressPools or the Node
+ */
+export async function describeServedNodeAddresses(
+  { client }: ClusterConnection,
+  name: string,
+): Promise<string> {
   const pools = (await client.listPage(addressPoolType, {}, {})).items as readonly KubeObject[];
   const listed = listNodePoolAddresses(pools.map((pool) => ownKindParser('AddressPool')(pool)));
   const { addresses } = parseNode(await client.get(nodeType, { name }, {}));

@@ -73,8 +73,9 @@ function findRoute(overview: Overview, ref: ObjectRef): FoundSubject | undefined
   const isOfRoute = ({ object }: Pick<ReportedProblem, 'object'>): boolean =>
     object !== undefined && formatObjectRef(object) === formatObjectRef(ref);
   const services = overview.services.filter(({ routes }) => routes?.some(isOfRoute));
-  const listed = services[0]?.routes?.find(isOfRoute);
-  const route = overview.routes?.find(isOfRoute) ?? (listed && describeHostRoute(listed, services));
+  const routeOfService = services[0]?.routes?.find(isOfRoute);
+  const route =
+    overview.routes?.find(isOfRoute) ?? (routeOfService && describeHostRoute(routeOfService, services));
   if (route === undefined) return undefined;
   const narrowed = services.map((service) => narrowToService(overview, service));
   const isOfOtherRoute = ({ object }: ReportedProblem): boolean => object !== undefined && isRoute(object);
@@ -153,8 +154,9 @@ function narrowToService(overview: Overview, service: ServiceOverview): Overview
     [item.service, item.object].some((ref) => ref !== undefined && formatObjectRef(ref) === key);
   const pools = new Set(service.addresses.map(({ pool }) => pool));
   const file = service.location?.replace(/(:\d+)+$/, ':');
-  // A problem that belongs to no service may still be the cause. It is left out only if this service is Ready, and the
-  // problem concerns neither a director, the whole system, the service's L7 switch nor its file.
+  // A problem that belongs to no service may still be the cause. If this service is not Ready, all such problems are
+  // shown. Otherwise only those are shown that concern a director, the whole system, or the service's L7 switch or
+  // file.
   const mayConcern = ({ service: owner, object, location }: ReportedProblem): boolean =>
     owner === undefined &&
     (service.state !== 'Ready' ||

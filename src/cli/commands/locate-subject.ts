@@ -23,21 +23,24 @@ export async function locateSubject(
   const search = async (namespace: string | undefined): Promise<CommandSubject | undefined> => {
     const overview = await target.source.read({
       namespace,
-      // The status file of a host lists only its first services, so a host is asked for more than the statuses.
+      // The status file of a host lists only a limited number of services, so a host is asked for more than the
+      // statuses.
       detail: serverKinds.has(kind) ? 'RealServers' : target.kind === 'host' ? 'Services' : 'Statuses',
       // Routes, Ingresses and ListenerSets attach to a Gateway, and are asked for by name.
       ...(isGatewayAttachmentKind(kind) && { focus: { kind, name, ...(namespace && { namespace }) } }),
     });
     return chooseOne(listMatches(overview, { ...subject, namespace }));
   };
-  const given = { ...subject, namespace: subject.namespace ?? target.namespace ?? 'default' };
-  if (target.isAllNamespaces && subject.namespace === undefined) return (await search(undefined)) ?? given;
+  const subjectAsGiven = { ...subject, namespace: subject.namespace ?? target.namespace ?? 'default' };
+  if (target.isAllNamespaces && subject.namespace === undefined)
+    return (await search(undefined)) ?? subjectAsGiven;
   // A namespace from the kubeconfig context always needs a search, because `withResolvedNamespace` may fall back on
   // `default`.
-  if (kind !== anyService && !serverKinds.has(kind) && target.isContextNamespace !== true) return given;
+  if (kind !== anyService && !serverKinds.has(kind) && target.isContextNamespace !== true)
+    return subjectAsGiven;
   const found = await withResolvedNamespace(subject, { target, io }, search);
   if (found === undefined && kind === anyService) rejectMisspeltKind(subject);
-  return found ?? given;
+  return found ?? subjectAsGiven;
 }
 
 function listMatches(overview: Overview, subject: CommandSubject): readonly CommandSubject[] {

@@ -17,7 +17,7 @@ import { openLog } from '../process/logger.ts';
 import { openLogLevelSocket } from '../process/log-level-socket.ts';
 import { netlinkDebugSink } from '../process/netlink-debug.ts';
 import { prepareSystemdNotify } from '../process/service-manager.ts';
-import { deliverStopHooks } from '../process/stop-hook-process.ts';
+import { runOrDeferStopHooks } from '../process/stop-hook-process.ts';
 import { sizeHeapFor } from '../process/v8-flags.ts';
 import { readProtectedConfiguration } from '../flags/read-configuration.ts';
 import { systemClock } from '../system-clock.ts';
@@ -29,7 +29,7 @@ import { handleDirectorWeightsQuery } from './weights-query.ts';
  * The delay before freed memory is returned to the system. By then the first reconcile's state is on disk, and less
  * memory is needed.
  */
-const startupMs = 10_000;
+const memoryReleaseDelayMs = 10_000;
 
 /** What the command has done before this code was loaded. */
 export interface DirectorStartup {
@@ -76,7 +76,7 @@ export async function serveAsDirector(
     listen,
     origin,
     deliverStopHooks: (hooks: StopHooks) =>
-      deliverStopHooks(hooks, input.strings['on-stop'] === 'keep', logger),
+      runOrDeferStopHooks(hooks, input.strings['on-stop'] === 'keep', logger),
     restoredVips: await finishRestoring(restored, logger),
   };
   let running: RunningDirector | undefined = undefined;
@@ -99,7 +99,7 @@ export async function serveAsDirector(
   // The heap flags change only now, because the code caches of Node.js and of our own modules are valid only for V8's
   // default flags.
   sizeHeapFor('director');
-  const cancelMemoryRelease = systemTimers.after(startupMs, returnFreedMemory);
+  const cancelMemoryRelease = systemTimers.after(memoryReleaseDelayMs, returnFreedMemory);
   process.on('SIGHUP', () => director.reload());
   reportReady();
   const signal = await stopped;
@@ -109,8 +109,8 @@ export async function serveAsDirector(
   await director.stop();
   await controlSocket.close();
   if (onStop === 'keep') return 0;
-  const isGone = await cleanUp({ ...options, isDryRun: false, report: (step) => logger.info(step) });
-  return isGone ? 0 : 1;
+  const isCleanedUp = await cleanUp({ ...options, isDryRun: false, report: (step) => logger.info(step) });
+  return isCleanedUp ? 0 : 1;
 }
 
 /** Returns the path if the file can be read again for a reload. Standard input and pipes can be read only once. */

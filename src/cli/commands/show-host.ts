@@ -7,11 +7,11 @@ import { readStoredFile } from '#runtime';
 import { correctIfHaproxyGone, readReport } from '#switch';
 import { UsageError, type CommandIo } from '../command.ts';
 import type { HostTarget } from '../flags/view-flags.ts';
-import { describeAge, formatHostDetails } from '../format/format-host-details.ts';
+import { describeProcessState, formatHostDetails } from '../format/format-host-details.ts';
 import { formatStatus } from '../format/format-status.ts';
 import { formatSwitchStatus, isSwitchHealthy } from '../format/format-switch-status.ts';
 import { openHostSource } from '../overview/host-source.ts';
-import { ageOfStatus, isRunning } from '../overview/status-age.ts';
+import { checkStatusAge, isRunning } from '../overview/status-age.ts';
 import { systemClock } from '../system-clock.ts';
 
 interface Output {
@@ -64,7 +64,7 @@ export async function showHost(
     return problem === undefined && isSwitchOk ? 0 : 1;
   }
   const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const age = ageOfStatus(status, nowMs - writtenMs, stateDirectory);
+  const age = checkStatusAge(status, nowMs - writtenMs, stateDirectory);
   // Scripts poll this command for the status file. They need not wait for the director's response unless the file
   // leaves something out.
   const isFileComplete =
@@ -72,7 +72,7 @@ export async function showHost(
   const overview = json === 1 && isFileComplete ? undefined : await readOverview();
   if (json === 1 || overview === undefined) {
     io.out(text);
-    if (age.kind !== 'current') io.err(`lvs-operator status: ${describeAge(status, age)}\n`);
+    if (age.kind !== 'current') io.err(`lvs-operator status: ${describeProcessState(status, age)}\n`);
   } else if (json === 2) printOverview(overview);
   else {
     // The overview has the problems of the L7 switch.

@@ -11,13 +11,13 @@ export function handleStatsQuery(
   line: string,
   director: Pick<RunningDirector, 'writeStats' | 'writeConnections'> | undefined,
 ): string | AsyncIterable<string> | undefined {
-  const query = readStatsQuery(line);
-  const search = readConnectionQuery(line);
-  if (query === undefined && search === undefined) return undefined;
+  const statsQuery = readStatsQuery(line);
+  const connectionQuery = readConnectionQuery(line);
+  if (statsQuery === undefined && connectionQuery === undefined) return undefined;
   const problem = director === undefined ? 'it is still starting' : 'its node is not a director';
   return (
-    (query && director?.writeStats(query)) ??
-    (search && director?.writeConnections(search)) ??
+    (statsQuery && director?.writeStats(statsQuery)) ??
+    (connectionQuery && director?.writeConnections(connectionQuery)) ??
     JSON.stringify({ problem })
   );
 }

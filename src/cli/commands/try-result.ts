@@ -11,12 +11,12 @@ import { behaviourChangeNote, formatImport, withoutUndefined, type ImportResult,
 import { systemTimers } from '#kube';
 import { groupResources, readManifestPaths } from '#manifests';
 import { findUntrustedWriteAccess, readText } from '#runtime';
-import type { FirstService } from '../flags/first-service-flags.ts';
+import type { InitialService } from '../flags/first-service-flags.ts';
 import { listHostAddresses } from '../process/host-addresses.ts';
 import { createLogger } from '../process/logger.ts';
 import { systemClock } from '../system-clock.ts';
 
-function withRuntime(configuration: DirectorConfiguration): TrialOptions {
+function trialOptionsFor(configuration: DirectorConfiguration): TrialOptions {
   return {
     configuration,
     clock: systemClock,
@@ -30,7 +30,7 @@ function withRuntime(configuration: DirectorConfiguration): TrialOptions {
  * checks only if this host is one of the directors, or serves the imported configuration now (`isServedHere`).
  * @param folder where director.yaml will be
  */
-export async function tryImport(
+export async function findStartBlockers(
   { objects, isServedHere }: ImportResult,
   folder: string | undefined,
 ): Promise<readonly Note[]> {
@@ -49,7 +49,7 @@ export async function tryImport(
     { objects: objects.filter((object) => object !== settings), notes: [] },
     'files',
   );
-  const notes = (await simulateDirectorStart(manifests, withRuntime(configuration))).map(
+  const notes = (await simulateDirectorStart(manifests, trialOptionsFor(configuration))).map(
     ({ object = '', message }) => {
       const [kind, name] = object.split(/ (?:.*\/)?/);
       const { at } =
@@ -78,23 +78,23 @@ function findExistingAncestor(path: string): string {
 
 /** The service for which `init` has written a manifest. */
 export interface WrittenService {
-  readonly service: FirstService;
+  readonly service: InitialService;
   readonly file: string;
   readonly configuration: DirectorConfiguration;
-  /** Whether other manifests have the VIP, so that a director may hold it already. */
-  readonly isVipKnown: boolean;
+  /** If so, a director may hold the VIP already. */
+  readonly isVipInOtherManifests: boolean;
 }
 
 /** Returns a warning for each reason why clients would not be served. */
-export async function tryFirstService({
+export async function checkFirstService({
   service,
   file,
   configuration,
-  isVipKnown,
+  isVipInOtherManifests,
 }: WrittenService): Promise<readonly string[]> {
   if (type() !== 'Linux') return [];
   const { vip, servers } = service;
-  const options = withRuntime(configuration);
+  const options = trialOptionsFor(configuration);
   const blockers = await simulateDirectorStart(readText(file) ?? '', options);
   const check = groupResources(readManifestPaths([file]).objects.values()).virtualServices[0]?.spec
     .healthCheck;
@@ -107,7 +107,9 @@ export async function tryFirstService({
     }),
   );
   // An error is ignored here, because `simulateDirectorStart` has already reported a network that cannot be read.
-  const holder = isVipKnown ? undefined : await findVipHolder(vip.ip, options).catch(ignoreLvsError);
+  const holder = isVipInOtherManifests
+    ? undefined
+    : await findVipHolder(vip.ip, options).catch(ignoreLvsError);
   return [
     ...blockers.map(({ message }) => message),
     ...(holder === undefined

@@ -21,7 +21,7 @@ export function handleControllerWeightsQuery(
   line: string,
   controller: Pick<Controller, 'isLeading' | 'explainWeights'> | undefined,
 ): string | undefined {
-  const key = readKey(line);
+  const key = parseQueriedServiceKey(line);
   if (key === undefined) return undefined;
   const explanation = controller?.explainWeights(key);
   const response: WeightsResponse =
@@ -34,7 +34,7 @@ export function handleDirectorWeightsQuery(
   line: string,
   director: RunningDirector | undefined,
 ): string | undefined {
-  const key = readKey(line);
+  const key = parseQueriedServiceKey(line);
   // Only a director that runs from files has `local`.
   if (key === undefined || director?.local === undefined) return undefined;
   const explanation = director.local.explainWeights(key);
@@ -43,7 +43,7 @@ export function handleDirectorWeightsQuery(
   return JSON.stringify(response);
 }
 
-function readKey(line: string): string | undefined {
+function parseQueriedServiceKey(line: string): string | undefined {
   try {
     const request: unknown = JSON.parse(line);
     if (typeof request !== 'object' || request === null || !('weights' in request)) return undefined;

@@ -25,20 +25,21 @@ export const clusterFlags: readonly Flag[] = [
 ];
 
 /** Whether the command line asks for a cluster, even if a director runs on this host. */
-export function isClusterNamed({ strings }: CommandInput, { isPlugin = false }: CommandIo): boolean {
+export function isClusterRequested({ strings }: CommandInput, { isPlugin = false }: CommandIo): boolean {
   return isPlugin || clusterFlags.some(({ name }) => strings[name] !== undefined);
 }
 
 /**
- * @param withoutCluster what to do on a host that has no cluster
+ * Connects to the cluster with the user's kubeconfig.
+ * @param noClusterHint a sentence for the error message that says what to do on a host without a cluster
  * @throws LvsError LVS_KUBE_CONFIG without credentials.
  */
-export function connectAsUser(input: CommandInput, io: CommandIo, withoutCluster: string): ClusterConnection {
+export function connectAsUser(input: CommandInput, io: CommandIo, noClusterHint: string): ClusterConnection {
   const { KUBERNETES_SERVICE_HOST: host, KUBERNETES_SERVICE_PORT: port } = io.env;
   return connectCluster({
     kubeconfig: findKubeconfig(input, io),
     ...(host === undefined || port === undefined ? {} : { service: { host, port } }),
-    noCredentialsHint: `In a cluster, name a kubeconfig with --kubeconfig. ${withoutCluster}`,
+    noCredentialsHint: `In a cluster, name a kubeconfig with --kubeconfig. ${noClusterHint}`,
     userAgent: `lvs-operator/${version}`,
     clock: systemClock,
     timers: systemTimers,

@@ -2,7 +2,7 @@ import { isLvsError } from '#base';
 import { isKubeError } from '#kube';
 import type { CommandIo } from '../command.ts';
 import type { CommandSubject } from './subject.ts';
-import type { ViewTarget } from './view-flags.ts';
+import type { OverviewTarget } from './view-flags.ts';
 
 /**
  * Calls a function with the namespace that a command line means: the one in the object's name, else that of -n, else
@@ -16,7 +16,7 @@ export async function withResolvedNamespace<T>(
     target,
     io,
   }: {
-    readonly target: Pick<ViewTarget, 'namespace' | 'isContextNamespace'>;
+    readonly target: Pick<OverviewTarget, 'namespace' | 'isContextNamespace'>;
     readonly io: Pick<CommandIo, 'err'>;
   },
   attempt: (namespace: string) => Promise<T>,

@@ -12,7 +12,7 @@ const initMethods = ['SNAT', 'NAT', 'DR', 'TUN'] as const;
 export type InitMethod = (typeof initMethods)[number];
 
 /** The service that `lvs-operator init` writes, which is usually the first one of a host. */
-export interface FirstService {
+export interface InitialService {
   readonly name: string;
   readonly vip: Endpoint;
   readonly protocol: 'TCP' | 'UDP';
@@ -37,7 +37,7 @@ export function findAddressInSubnet(
   return ownAddresses.find(({ subnet }) => isInCidr(ip, subnet));
 }
 
-export const firstServiceFlags: readonly Flag[] = [
+export const initialServiceFlags: readonly Flag[] = [
   {
     name: 'name',
     type: 'string',
@@ -69,7 +69,7 @@ export const firstServiceFlags: readonly Flag[] = [
 ];
 
 /** @throws UsageError for a service that could not work on a host with these addresses */
-export function readFirstService(input: CommandInput, ownAddresses: readonly OwnAddress[]): FirstService {
+export function readInitialService(input: CommandInput, ownAddresses: readonly OwnAddress[]): InitialService {
   const [first, ...others] = input.positionals;
   if (first === undefined || others.length === 0)
     throw new UsageError('name a VIP and real servers, such as: 192.0.2.10:80 198.51.100.11 198.51.100.12');
@@ -117,7 +117,7 @@ function listDirectors(text: string, ownAddresses: readonly OwnAddress[]): reado
 }
 
 function findAddressProblem(
-  { vip, servers, method, directors }: FirstService,
+  { vip, servers, method, directors }: InitialService,
   ownAddresses: readonly OwnAddress[],
 ): string | undefined {
   if ([...ownAddresses.map(({ ip }) => ip), ...directors].includes(vip.ip))

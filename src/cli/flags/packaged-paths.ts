@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import type { CommandInput } from '../command.ts';
 
-export const packagedFolder = '/etc/lvs-operator';
+export const packagedConfigFolder = '/etc/lvs-operator';
 
 /** The paths that the systemd units of the Debian package use. */
 export const packagedPaths = {
-  config: `${packagedFolder}/director.yaml`,
-  manifests: `${packagedFolder}/manifests`,
+  config: `${packagedConfigFolder}/director.yaml`,
+  manifests: `${packagedConfigFolder}/manifests`,
 } as const;
 
 /** Returns the path that the Debian package uses for this flag, if it exists on this host. */
@@ -15,7 +15,7 @@ export function findPackagedPath(flag: keyof typeof packagedPaths): string | und
 }
 
 /** If a command line names no manifests and no node, adds the paths of the package's manifests and configuration. */
-export function withPackagedPaths(input: CommandInput, find = findPackagedPath): CommandInput {
+export function withDefaultPackagePaths(input: CommandInput, find = findPackagedPath): CommandInput {
   const { strings, positionals } = input;
   const isNamed = positionals.length > 0 || 'manifests' in strings || 'node-name' in strings;
   const manifests = isNamed ? undefined : find('manifests');

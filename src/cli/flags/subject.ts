@@ -44,7 +44,7 @@ export interface CommandSubject {
  * Returns the kind that a word stands for. As in kubectl, the word may be followed by a version, and by its API group
  * or the start of that.
  */
-export function kindOf(word: string): string | undefined {
+export function parseKindWord(word: string): string | undefined {
   const [kindWord = '', ...rest] = word.toLowerCase().split('.');
   const group = rest.join('.').replace(/^v\d\w*\.?/, '');
   return Object.keys(kindWords).find(
@@ -84,8 +84,8 @@ export function parseSubject(
   if (word === undefined) throw new UsageError(`name an object as KIND/NAME, with one of ${choice}`);
   if (words.length === 1 && kinds.includes('Server') && isAddress(word))
     return { kind: 'Server', namespace: undefined, name: word };
-  const namedKind = kindOf(word);
-  if (namedKind === undefined && words.length > 1 && kindOf(word.replace(/\..*/s, '')) !== undefined)
+  const namedKind = parseKindWord(word);
+  if (namedKind === undefined && words.length > 1 && parseKindWord(word.replace(/\..*/s, '')) !== undefined)
     throw new UsageError(`${JSON.stringify(word)} is a kind of another API group`);
   // A single word is a name even if it is also a kind, because an object may be called "gateway". Only "director" can
   // stand alone as a kind.

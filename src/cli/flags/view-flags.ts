@@ -5,14 +5,14 @@ import type { ClusterConnection } from '#cluster';
 import { readKubeContext } from '#kube';
 import { switchFolderOf } from '#switch';
 import { requireString, UsageError, type CommandInput, type CommandIo, type Flag } from '../command.ts';
-import { clusterFlags, connectAsUser, findKubeconfig, isClusterNamed } from './cluster-flags.ts';
+import { clusterFlags, connectAsUser, findKubeconfig, isClusterRequested } from './cluster-flags.ts';
 import { namespaceFlag, stateDirFlag } from './common-flags.ts';
 import { checkNamespace } from './subject.ts';
 
 const defaultStateDirectory = String(stateDirFlag.default);
 
 /** The flags of the commands that show either this host or a cluster. */
-export const viewFlags: readonly Flag[] = [
+export const hostOrClusterFlags: readonly Flag[] = [
   namespaceFlag,
   { name: 'all-namespaces', short: 'A', type: 'boolean', description: 'Show all namespaces.' },
   ...clusterFlags,
@@ -50,7 +50,7 @@ export const viewFlags: readonly Flag[] = [
   },
 ];
 
-export type ViewTarget = HostTarget | ClusterTarget;
+export type OverviewTarget = HostTarget | ClusterTarget;
 
 export interface HostTarget {
   readonly kind: 'host';
@@ -84,11 +84,11 @@ export async function chooseTarget(
   input: CommandInput,
   io: CommandIo,
   defaultDirectory = defaultStateDirectory,
-): Promise<ViewTarget> {
-  const host = findHost(input, io, defaultDirectory);
+): Promise<OverviewTarget> {
+  const host = findHostTarget(input, io, defaultDirectory);
   if (host !== undefined) return host;
   if (!hasCluster(input, io))
-    throw nothingToShowError(isClusterNamed(input, io) ? undefined : defaultDirectory);
+    throw nothingToShowError(isClusterRequested(input, io) ? undefined : defaultDirectory);
   return chooseCluster(input, io, 'On a director, name its --state-dir.');
 }
 
@@ -96,18 +96,18 @@ export async function chooseTarget(
  * Returns this host as the target, or undefined if the command line means a cluster.
  * @throws UsageError
  */
-export function findHost(
+export function findHostTarget(
   input: CommandInput,
   io: CommandIo,
   defaultDirectory = defaultStateDirectory,
 ): HostTarget | undefined {
   const namespace = readNamespace(input);
-  const isCluster = isClusterNamed(input, io);
+  const isCluster = isClusterRequested(input, io);
   if (input.strings[stateDirFlag.name] !== undefined) {
     if (isCluster) throw new UsageError('--state-dir is for a host, and this command line is for a cluster');
     return { kind: 'host', stateDirectory: requireString(input, stateDirFlag.name), namespace };
   }
-  return !isCluster && hasStatusFile(defaultDirectory)
+  return !isCluster && hasLocalState(defaultDirectory)
     ? { kind: 'host', stateDirectory: defaultDirectory, namespace }
     : undefined;
 }
@@ -117,11 +117,11 @@ export function hasCluster(input: CommandInput, io: CommandIo): boolean {
   return isInPod || findKubeconfig(input, io) !== undefined;
 }
 
-/** @param withoutCluster the hint for the error if there is no cluster: what the user can do on a host instead */
+/** @param noClusterHint the hint for the error if there is no cluster: what the user can do on a host instead */
 export async function chooseCluster(
   input: CommandInput,
   io: CommandIo,
-  withoutCluster: string,
+  noClusterHint: string,
 ): Promise<ClusterTarget> {
   const isAllNamespaces = input.booleans['all-namespaces'] === true;
   const flagNamespace = readNamespace(input);
@@ -133,7 +133,7 @@ export async function chooseCluster(
     flagNamespace === undefined && !isAllNamespaces && (context?.namespace || 'default') !== 'default';
   return {
     kind: 'cluster',
-    connection: connectAsUser(input, io, withoutCluster),
+    connection: connectAsUser(input, io, noClusterHint),
     context: context?.name,
     namespace: isContextNamespace ? context?.namespace : flagNamespace,
     isContextNamespace,
@@ -151,7 +151,7 @@ export function readNamespace({ strings, booleans }: CommandInput): string | und
  * told about it. A ledger without a status counts too: that director could not write its status, and a healthy cluster
  * must not be shown in its place.
  */
-function hasStatusFile(stateDirectory: string): boolean {
+function hasLocalState(stateDirectory: string): boolean {
   const files = ['status.json', 'ledger.json'].map((name) => join(stateDirectory, name));
   return [...files, join(switchFolderOf(stateDirectory), 'status.json')].some((file) => {
     try {

@@ -22,20 +22,20 @@ function withHelp(command: CommandInfo): CommandInfo {
 
 /**
  * Formats the response to kubectl, which asks a plugin at each Tab: the candidates, and then a directive of Cobra.
- * @param before the complete words, beginning with the command if there is one
+ * @param precedingWords the complete words, beginning with the command if there is one
  */
 export function formatPluginCompletion(
   commands: readonly CommandInfo[],
-  before: readonly string[],
+  precedingWords: readonly string[],
   current: string,
 ): string {
-  const [, flag, start = current] = /^(-[\w-]+)=(.*)$/.exec(current) ?? [];
+  const [, flag, prefix = current] = /^(-[\w-]+)=(.*)$/.exec(current) ?? [];
   const { words, paths } = candidatesAfter(
     commands.map(withHelp),
-    flag === undefined ? before : [...before, flag],
-    start,
+    flag === undefined ? precedingWords : [...precedingWords, flag],
+    prefix,
   );
-  const candidates = words.filter((word) => word.startsWith(start));
+  const candidates = words.filter((word) => word.startsWith(prefix));
   // With Cobra's directive 0, the shell completes paths if there is no candidate. Directive 4 (NoFileComp) prevents
   // that.
   return [...candidates, paths === undefined ? ':4\n' : ':0\n'].join('\n');
@@ -43,14 +43,14 @@ export function formatPluginCompletion(
 
 function candidatesAfter(
   commands: readonly CommandInfo[],
-  before: readonly string[],
-  start: string,
+  precedingWords: readonly string[],
+  prefix: string,
 ): Candidates {
-  const [first = 'help'] = before;
+  const [first = 'help'] = precedingWords;
   const command = commands.find(({ name }) => name === first);
   const flags = command?.flags ?? commands.flatMap((entry) => entry.flags);
   const flagAwaitingValue = flags.find(
-    (flag) => flag.type === 'string' && spellingsOf(flag).includes(before.at(-1) ?? ''),
+    (flag) => flag.type === 'string' && spellingsOf(flag).includes(precedingWords.at(-1) ?? ''),
   );
   if (flagAwaitingValue !== undefined) return candidatesOf(flagAwaitingValue.placeholder);
   if (command === undefined) {
@@ -60,7 +60,7 @@ function candidatesAfter(
       paths: undefined,
     };
   }
-  return start.startsWith('-')
+  return prefix.startsWith('-')
     ? { words: flags.map(({ name }) => `--${name}`), paths: undefined }
     : candidatesOfArguments(command);
 }

@@ -3,7 +3,7 @@ import { ipBits, ipFamily } from '#base';
 import {
   findAddressInSubnet,
   type InitMethod,
-  type FirstService,
+  type InitialService,
   type OwnAddress,
 } from '../flags/first-service-flags.ts';
 
@@ -21,7 +21,7 @@ const forwardingLines: Readonly<Record<InitMethod, readonly string[]>> = {
   TUN: ['# Each server must have the VIP on its tunnel device.', 'forwarding: { method: TUN }'],
 };
 
-export function formatManifests(service: FirstService): string {
+export function formatManifests(service: InitialService): string {
   const { name, vip, protocol, servers, method, directors } = service;
   const list = (texts: readonly string[]): string => `[${[...new Set(texts)].map(quote).join(', ')}]`;
   const byPort = [...Map.groupBy(servers, ({ port }) => port)];
@@ -56,7 +56,7 @@ export function formatManifests(service: FirstService): string {
   return documents.join('---\n');
 }
 
-function formatCheck({ protocol, httpPath, vip, servers }: FirstService): readonly string[] {
+function formatCheck({ protocol, httpPath, vip, servers }: InitialService): readonly string[] {
   if (protocol === 'UDP')
     return ['# A server is down while it rejects datagrams.', 'healthCheck: { udp: {}, timeoutSeconds: 4 }'];
   // IPVS does not terminate TLS, so the servers behind VIP port 443 speak TLS on whatever port they have.
@@ -77,11 +77,16 @@ function formatCheck({ protocol, httpPath, vip, servers }: FirstService): readon
 }
 
 function formatObject(comment: string, kind: string, name: string, spec: readonly string[]): string {
-  const lines = [`# ${comment}`, ...headOf(kind), `metadata: { name: ${JSON.stringify(name)} }`, 'spec:'];
+  const lines = [
+    `# ${comment}`,
+    ...formatTypeMeta(kind),
+    `metadata: { name: ${JSON.stringify(name)} }`,
+    'spec:',
+  ];
   return [...lines, ...spec.map((line) => `  ${line}`), ''].join('\n');
 }
 
-function headOf(kind: string): readonly string[] {
+function formatTypeMeta(kind: string): readonly string[] {
   return ['apiVersion: networking.lvs-operator.io/v1alpha1', `kind: ${kind}`];
 }
 
@@ -89,14 +94,17 @@ function quote(address: string): string {
   return address.includes(':') ? `"${address}"` : address;
 }
 
-export const emptyConfiguration = `${headOf('DirectorConfiguration').join('\n')}\n`;
+export const emptyConfiguration = `${formatTypeMeta('DirectorConfiguration').join('\n')}\n`;
 
-export function formatFailover({ directors }: FirstService): string {
+export function formatFailover({ directors }: InitialService): string {
   return `# The VRRP master holds the VIPs. Both directors need the same list.\nfailover:\n  directors: [${directors.map(quote).join(', ')}]\n`;
 }
 
 /** Says what the real servers and the network need, in paragraphs. */
-export function describeNeeds(service: FirstService, ownAddresses: readonly OwnAddress[]): readonly string[] {
+export function describeNetworkRequirements(
+  service: InitialService,
+  ownAddresses: readonly OwnAddress[],
+): readonly string[] {
   const { vip } = service;
   const routing = `${vip.ip} is in no subnet of this host, so your router needs a route for it to this link.`;
   return [
@@ -105,11 +113,11 @@ export function describeNeeds(service: FirstService, ownAddresses: readonly OwnA
   ];
 }
 
-function describeServerNeeds({ method, vip, directors }: FirstService): readonly string[] {
+function describeServerNeeds({ method, vip, directors }: InitialService): readonly string[] {
   const isIpv4 = ipFamily(vip.ip) === 'IPv4';
   const noArp = isIpv4 ? ['  sysctl net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2'] : [];
   const addVip = (device: string): string => `  ip address add ${vip.ip}/${isIpv4 ? 32 : 128} dev ${device}`;
-  const run = 'Run this on each real server, and add it to its network configuration:';
+  const instruction = 'Run this on each real server, and add it to its network configuration:';
   switch (method) {
     case 'SNAT':
       return [
@@ -122,14 +130,14 @@ function describeServerNeeds({ method, vip, directors }: FirstService): readonly
           : 'The real servers need a default gateway that fails over: add an unused address of their subnet to failover.gatewayAddresses, and route through it.',
       ];
     case 'DR':
-      return [run, [...noArp, addVip('lo')].join('\n')];
+      return [instruction, [...noArp, addVip('lo')].join('\n')];
     case 'TUN': {
       const [module, device] = isIpv4 ? ['ipip', 'tunl0'] : ['ip6_tunnel', 'ip6tnl0'];
       const noFilter = isIpv4
         ? ['  sysctl net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.tunl0.rp_filter=0']
         : [];
       const tunnel = [`  modprobe ${module}`, `  ip link set ${device} up`];
-      return [run, [...tunnel, ...noArp, ...noFilter, addVip(device)].join('\n')];
+      return [instruction, [...tunnel, ...noArp, ...noFilter, addVip(device)].join('\n')];
     }
   }
 }

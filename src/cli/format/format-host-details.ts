@@ -13,7 +13,7 @@ export type StatusAge =
   | { readonly kind: 'replaced'; readonly pid: number }
   | { readonly kind: 'old'; readonly sinceMs: number };
 
-export function describeAge({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge): string {
+export function describeProcessState({ pid }: Pick<DirectorStatus, 'pid'>, age: StatusAge): string {
   switch (age.kind) {
     case 'current':
       return `running (pid ${pid})`;
@@ -54,7 +54,7 @@ function formatInternals(status: DirectorStatus, age: StatusAge, nowMs: number):
   const ageOf = (instant: string): string => formatDuration(nowMs - Date.parse(instant));
   const read = source.readAt === undefined ? 'not read yet' : `read ${ageOf(source.readAt)} ago`;
   return [
-    `Director ${version}, ${describeAge(status, age)}, updated ${ageOf(updatedAt)} ago`,
+    `Director ${version}, ${describeProcessState(status, age)}, updated ${ageOf(updatedAt)} ago`,
     `Linux ${kernel.release}, IPVS ${kernel.ipvsVersion} (size=${kernel.connectionTableSize})`,
     `Source: ${source.description}, ${read}${source.isComplete ? '' : ', INCOMPLETE'}`,
     `IPVS services: ${counts.services} with ${formatCount(counts.realServers, 'real server')}, and ${counts.foreignServices} of other programs`,

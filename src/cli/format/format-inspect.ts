@@ -32,7 +32,7 @@ import {
   type Row,
 } from './screen.ts';
 
-export interface InspectView {
+export interface InspectContext {
   /** It has only what concerns the inspected object. */
   readonly overview: Overview;
   /** Whether long lists are printed in full. */
@@ -46,7 +46,7 @@ const maxEntries = { problems: 4, directors: 6, servers: 10, services: 10, route
  * Formats a service for `inspect`. `countsSwitches` is `Only` if all its real servers are pods of the L7 switch
  * (HAProxy). `describeServingProof` says what has shown that the service works, such as client traffic.
  */
-export function formatService(service: ServiceOverview, view: InspectView): string {
+export function formatService(service: ServiceOverview, context: InspectContext): string {
   const { requested, addresses, ports, counts, traffic, location, object, virtualServices } = service;
   const grantedAddresses = addresses.map(({ ip, pool }) =>
     pool === undefined ? ip : `${ip} (pool ${pool})`,
@@ -56,8 +56,8 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
   );
   const isGenerated = object.kind !== 'VirtualService' && virtualServices.length > 0;
   return joinSections([
-    formatHead(formatObjectRef(object), service, view),
-    formatProblems(view),
+    formatHeadline(formatObjectRef(object), service, context),
+    formatProblems(context),
     formatFields([
       ['Requested', requested && joinParts(requested.addresses, requested.ports)],
       ['Granted', grantedAddresses.length === 0 ? 'no address' : joinParts(grantedAddresses, ports)],
@@ -75,60 +75,60 @@ export function formatService(service: ServiceOverview, view: InspectView): stri
       ['Served as', isGenerated ? `VirtualService ${virtualServices.join(', ')}` : undefined],
       ['Defined in', location],
     ]),
-    formatDirectors(service, view),
-    formatListeners(service, view),
-    formatRoutes(service, view),
-    formatBackends(service.routes ?? [], view),
-    formatServers(service, view),
-    formatEvents(view),
-    formatMissingParts(view),
+    formatDirectors(service, context),
+    formatListeners(service, context),
+    formatRoutes(service, context),
+    formatBackends(service.routes ?? [], context),
+    formatServers(service, context),
+    formatEvents(context),
+    formatMissingParts(context),
   ]);
 }
 
-export function formatRoute(route: RouteOverview, view: InspectView): string {
+export function formatRoute(route: RouteOverview, context: InspectContext): string {
   const { object, hostnames, parents = [], backends } = route;
-  const realServers = view.overview.services
+  const realServers = context.overview.services
     .flatMap((service) => service.realServers ?? [])
     .filter(({ backend }) => backend !== undefined && backends.includes(backend));
   const hasHostnames = object.kind !== 'TCPRoute' && object.kind !== 'UDPRoute';
   return joinSections([
-    formatHead(formatObjectRef(object), route, view),
-    formatProblems(view),
+    formatHeadline(formatObjectRef(object), route, context),
+    formatProblems(context),
     formatFields([['Hostnames', hasHostnames ? hostnames.join(', ') || '*' : undefined]]),
     formatTable(
       ['ATTACHED TO', 'STATE'],
       parents.map((parent) => ({ cells: [formatObjectRef(parent.object), formatState(parent)] })),
     ),
-    formatBackends([route], view),
-    formatServers({ realServers }, view),
-    formatEvents(view),
-    formatMissingParts(view),
+    formatBackends([route], context),
+    formatServers({ realServers }, context),
+    formatEvents(context),
+    formatMissingParts(context),
   ]);
 }
 
-export function formatListenerSet(set: ListenerSetOverview, view: InspectView): string {
+export function formatListenerSet(set: ListenerSetOverview, context: InspectContext): string {
   return joinSections([
-    formatHead(formatObjectRef(set.object), set, view),
-    formatProblems(view),
+    formatHeadline(formatObjectRef(set.object), set, context),
+    formatProblems(context),
     formatFields([['Attached to', set.gateway && formatObjectRef(set.gateway)]]),
-    formatListeners(set, view),
-    formatRoutes(set, view),
-    formatMissingParts(view),
+    formatListeners(set, context),
+    formatRoutes(set, context),
+    formatMissingParts(context),
   ]);
 }
 
-export function formatPool(pool: PoolOverview, view: InspectView): string {
+export function formatPool(pool: PoolOverview, context: InspectContext): string {
   const { name, ranges, isDefault, size, allocated } = pool;
-  const { services, source } = view.overview;
+  const { services, source } = context.overview;
   const rows = services.flatMap((service) =>
     service.addresses
       .filter((address) => address.pool === name)
       .map(({ ip }) => ({ cells: [ip, formatObjectRef(service.object), formatState(service)] })),
   );
-  const { shown, rest } = limitList(rows, 'services', view);
+  const { shown, leftOutNote } = limitList(rows, 'services', context);
   return joinSections([
-    formatHead(`AddressPool ${name}`, pool, view),
-    formatProblems(view),
+    formatHeadline(`AddressPool ${name}`, pool, context),
+    formatProblems(context),
     formatFields([
       ['Addresses', ranges.join(', ') || 'none'],
       ['Intercepts', pool.interceptedNetworks?.join(', ')],
@@ -136,29 +136,31 @@ export function formatPool(pool: PoolOverview, view: InspectView): string {
       ['Used', size && `${allocated ?? 0} of ${size}`],
       ['Listed', source.namespace && `the VIPs of the namespace ${source.namespace}; -A lists all`],
     ]),
-    formatTable(['VIP', 'SERVICE', 'STATE'], shown) + rest,
-    formatEvents(view),
-    formatMissingParts(view),
+    formatTable(['VIP', 'SERVICE', 'STATE'], shown) + leftOutNote,
+    formatEvents(context),
+    formatMissingParts(context),
   ]);
 }
 
-export function formatDirector(director: DirectorOverview, view: InspectView): string {
+export function formatDirector(director: DirectorOverview, context: InspectContext): string {
   const { name, role, addresses, version, kernelRelease, startedAt, counts, traffic, conditions } = director;
   // The condition Owner says whether the director is the VRRP master.
   const election = conditions.find(({ type }) => type === 'Owner');
   const drained = conditions.find(({ type }) => type === 'Drained');
-  const heldVips = addresses && cutList(addresses, view.isFull ? Infinity : 8);
+  const heldVips = addresses && cutList(addresses, context.isFull ? Infinity : 8);
   return joinSections([
-    formatHead(`Director ${name}`, director, view),
-    formatProblems(view),
+    formatHeadline(`Director ${name}`, director, context),
+    formatProblems(context),
     formatFields([
       ['Address', director.address],
       ['Version', version && joinParts([version, ...(kernelRelease ? [`Linux ${kernelRelease}`] : [])])],
-      ['Started', startedAt && `${ageOf(startedAt, view)} ago`],
+      ['Started', startedAt && `${ageOf(startedAt, context)} ago`],
       [
         'Failover',
         role &&
-          (election ? `${role} for ${ageOf(election.lastTransitionTime, view)} (${election.reason})` : role),
+          (election
+            ? `${role} for ${ageOf(election.lastTransitionTime, context)} (${election.reason})`
+            : role),
       ],
       ['Rank', formatRoleWithReason(director)],
       [
@@ -176,19 +178,28 @@ export function formatDirector(director: DirectorOverview, view: InspectView): s
       ],
       ['Traffic', traffic && formatTraffic(traffic)],
     ]),
-    formatBgpSessions(director, view),
-    formatServicesOf(name, view),
-    formatEvents(view),
-    formatMissingParts(view),
+    formatBgpSessions(director, context),
+    formatServicesOf(name, context),
+    formatEvents(context),
+    formatMissingParts(context),
   ]);
 }
 
-function formatBgpSessions({ isResponding, bgpSessions = [] }: DirectorOverview, view: InspectView): string {
+function formatBgpSessions(
+  { isResponding, bgpSessions = [] }: DirectorOverview,
+  context: InspectContext,
+): string {
   const rows = bgpSessions.map(({ peer, address, state, since, error, announced, prefixes }): Row => {
-    const shown = view.isFull ? prefixes : prefixes.slice(0, 8);
+    const shown = context.isFull ? prefixes : prefixes.slice(0, 8);
     const more = announced > shown.length ? ` and ${announced - shown.length} more` : '';
     return {
-      cells: [peer, address, isResponding ? state : 'Unknown', ageOf(since, view), formatFigure(announced)],
+      cells: [
+        peer,
+        address,
+        isResponding ? state : 'Unknown',
+        ageOf(since, context),
+        formatOptionalAmount(announced),
+      ],
       note: error ?? shown.join(', ') + more,
     };
   });
@@ -207,17 +218,17 @@ function joinParts(...parts: readonly (readonly string[])[]): string {
 }
 
 /** Ages count from the time at which the overview was read, so that the text depends on no clock. */
-function ageOf(instant: string, { overview }: InspectView): string {
+function ageOf(instant: string, { overview }: InspectContext): string {
   return formatDuration(Date.parse(overview.readAt) - Date.parse(instant));
 }
 
 function limitList<Item>(
   items: readonly Item[],
   listName: keyof typeof maxEntries,
-  { isFull }: InspectView,
-): { readonly shown: readonly Item[]; readonly rest: string } {
+  { isFull }: InspectContext,
+): { readonly shown: readonly Item[]; readonly leftOutNote: string } {
   const { shown, leftOutCount } = cutList(items, isFull ? Infinity : maxEntries[listName]);
-  return { shown, rest: leftOutCount === 0 ? '' : `\n  … and ${leftOutCount} more; --full lists all` };
+  return { shown, leftOutNote: leftOutCount === 0 ? '' : `\n  … and ${leftOutCount} more; --full lists all` };
 }
 
 function formatState({ state, reason }: ExplainedState): string {
@@ -225,34 +236,34 @@ function formatState({ state, reason }: ExplainedState): string {
   return state === 'Ready' || reason === state ? word : `${word} (${reason})`;
 }
 
-function formatHead(name: string, explained: ExplainedState, { overview }: InspectView): string {
+function formatHeadline(name: string, explained: ExplainedState, { overview }: InspectContext): string {
   const isReported =
     explained.state === 'Ready' || overview.problems.some(({ message }) => message === explained.message);
   const cause = isReported || explained.message === '' ? '' : `\n${wrap(explained.message, '  ')}`;
   return wrap(`${name}: ${formatState(explained)}`) + cause;
 }
 
-function formatProblems(view: InspectView): string {
+function formatProblems(context: InspectContext): string {
   // The list is cut, so no warning may come before an error.
-  const sorted = view.overview.problems.toSorted(
+  const sorted = context.overview.problems.toSorted(
     (a, b) => Number(b.severity === 'error') - Number(a.severity === 'error'),
   );
-  const { shown, rest } = limitList(sorted, 'problems', view);
-  return shown.map((problem) => formatProblem(problem, view)).join('\n') + rest;
+  const { shown, leftOutNote } = limitList(sorted, 'problems', context);
+  return shown.map((problem) => formatProblem(problem, context)).join('\n') + leftOutNote;
 }
 
-function formatProblem(problem: ReportedProblem, view: InspectView): string {
+function formatProblem(problem: ReportedProblem, context: InspectContext): string {
   const { severity, object, directors = [], location, reason, message, remedy, since } = problem;
   const omitsDirectors =
-    view.overview.source.kind === 'Host' || object?.kind === 'Director' || directors.length === 0;
-  const facts = [
+    context.overview.source.kind === 'Host' || object?.kind === 'Director' || directors.length === 0;
+  const details = [
     ...(object === undefined ? [] : [formatObjectRef(object)]),
     ...(omitsDirectors ? [] : [`on ${directors.join(', ')}`]),
-    ...(since === undefined ? [] : [`for ${ageOf(since, view)}`]),
+    ...(since === undefined ? [] : [`for ${ageOf(since, context)}`]),
   ];
   return [
     wrap(
-      facts.length === 0 ? reason : `${reason}: ${facts.join(', ')}`,
+      details.length === 0 ? reason : `${reason}: ${details.join(', ')}`,
       severity === 'error' ? 'ERROR    ' : 'Warning  ',
     ),
     wrap(message, '  Cause  '),
@@ -293,15 +304,15 @@ function formatTraffic(traffic: Traffic): string {
   return `${open}, ${formatAmount(connectionsPerSecond)} conn/s; ${rate(bytesInPerSecond)} in, ${rate(bytesOutPerSecond)} out`;
 }
 
-function formatFigure(value: number | undefined): string | undefined {
+function formatOptionalAmount(value: number | undefined): string | undefined {
   return value === undefined ? undefined : formatAmount(value);
 }
 
-function formatDirectors(service: ServiceOverview, view: InspectView): string {
-  const { shown, rest } = limitList(service.directors.toSorted(compareStates), 'directors', view);
-  const reported = new Set([service.message, ...view.overview.problems.map(({ message }) => message)]);
+function formatDirectors(service: ServiceOverview, context: InspectContext): string {
+  const { shown, leftOutNote } = limitList(service.directors.toSorted(compareStates), 'directors', context);
+  const reported = new Set([service.message, ...context.overview.problems.map(({ message }) => message)]);
   const rows = shown.map((entry): Row => {
-    const director = view.overview.directors.find(({ name }) => name === entry.name);
+    const director = context.overview.directors.find(({ name }) => name === entry.name);
     const message = entry.state === 'Ready' || reported.has(entry.message) ? undefined : entry.message;
     const heldVipCount = entry.addresses?.length;
     return {
@@ -316,45 +327,48 @@ function formatDirectors(service: ServiceOverview, view: InspectView): string {
             : heldVipCount < service.addresses.length
               ? 'some'
               : 'yes',
-        formatFigure(entry.traffic?.activeConnections),
-        formatFigure(entry.traffic?.connectionsPerSecond),
+        formatOptionalAmount(entry.traffic?.activeConnections),
+        formatOptionalAmount(entry.traffic?.connectionsPerSecond),
       ],
       note: [director && formatRoleWithReason(director), message].filter(Boolean).join('. '),
     };
   });
-  return formatTable(['DIRECTOR', 'STATE', 'VRRP', 'HOLDS VIP', 'ACTIVE', 'CONN/S'], rows) + rest;
+  return formatTable(['DIRECTOR', 'STATE', 'VRRP', 'HOLDS VIP', 'ACTIVE', 'CONN/S'], rows) + leftOutNote;
 }
 
-function formatListeners({ listeners = [] }: Pick<ServiceOverview, 'listeners'>, view: InspectView): string {
-  const { shown, rest } = limitList(listeners.toSorted(compareStates), 'routes', view);
+function formatListeners(
+  { listeners = [] }: Pick<ServiceOverview, 'listeners'>,
+  context: InspectContext,
+): string {
+  const { shown, leftOutNote } = limitList(listeners.toSorted(compareStates), 'routes', context);
   const rows = shown.map((listener) => ({
     cells: [
       listener.name,
       listener.port,
       listener.hostname,
       formatState(listener),
-      formatFigure(listener.attachedRoutes),
-      formatFigure(listener.openConnections),
+      formatOptionalAmount(listener.attachedRoutes),
+      formatOptionalAmount(listener.openConnections),
     ],
   }));
-  return formatTable(['LISTENER', 'PORT', 'HOSTNAME', 'STATE', 'ROUTES', 'ACTIVE'], rows) + rest;
+  return formatTable(['LISTENER', 'PORT', 'HOSTNAME', 'STATE', 'ROUTES', 'ACTIVE'], rows) + leftOutNote;
 }
 
-function formatRoutes({ routes = [] }: Pick<ServiceOverview, 'routes'>, view: InspectView): string {
-  const { shown, rest } = limitList(routes.toSorted(compareStates), 'routes', view);
+function formatRoutes({ routes = [] }: Pick<ServiceOverview, 'routes'>, context: InspectContext): string {
+  const { shown, leftOutNote } = limitList(routes.toSorted(compareStates), 'routes', context);
   const formatFirst = (items: readonly string[]): string => {
-    const { shown: first, leftOutCount } = cutList(items, view.isFull ? Infinity : 3);
+    const { shown: first, leftOutCount } = cutList(items, context.isFull ? Infinity : 3);
     return first.join(', ') + (leftOutCount > 0 ? ` and ${leftOutCount} more` : '');
   };
   const rows = shown.map((route) => ({
     cells: [formatObjectRef(route.object), formatState(route)],
     note: `${formatFirst(route.hostnames) || '*'} -> ${formatFirst(route.backends) || 'no backend'}`,
   }));
-  return formatTable(['ROUTE', 'STATE'], rows) + rest;
+  return formatTable(['ROUTE', 'STATE'], rows) + leftOutNote;
 }
 
 /** Lists each backend once, those without a ready pod first. */
-function formatBackends(routes: readonly RouteOverview[], view: InspectView): string {
+function formatBackends(routes: readonly RouteOverview[], context: InspectContext): string {
   const countReady = ({ pods }: BackendOverview): number | undefined =>
     pods?.filter(({ state }) => state === 'Ready').length;
   const backendsByName = new Map(
@@ -363,10 +377,10 @@ function formatBackends(routes: readonly RouteOverview[], view: InspectView): st
   const sorted = [...backendsByName.values()]
     .filter(({ pods, responses }) => pods !== undefined || Boolean(responses?.total))
     .toSorted((a, b) => Number(countReady(b) === 0) - Number(countReady(a) === 0));
-  const { shown, rest } = limitList(sorted, 'servers', view);
+  const { shown, leftOutNote } = limitList(sorted, 'servers', context);
   const rows = shown.map((backend): Row => {
     const { name, pods, responses } = backend;
-    const { shown: first, leftOutCount } = cutList(pods ?? [], view.isFull ? Infinity : 3);
+    const { shown: first, leftOutCount } = cutList(pods ?? [], context.isFull ? Infinity : 3);
     const names = first.map(({ podName, address, state }) =>
       [podName, address, state !== 'Ready' && `(${state})`].filter(Boolean).join(' '),
     );
@@ -374,36 +388,37 @@ function formatBackends(routes: readonly RouteOverview[], view: InspectView): st
       cells: [
         name,
         pods && `${countReady(backend)}/${pods.length}`,
-        formatFigure(responses?.total),
+        formatOptionalAmount(responses?.total),
         responses?.total ? formatErrorShare(responses) : undefined,
       ],
       note: names.join(', ') + (leftOutCount > 0 ? ` and ${leftOutCount} more` : ''),
     };
   });
-  return formatTable(['BACKEND', 'READY PODS', 'RESPONSES', '5XX'], rows) + rest;
+  return formatTable(['BACKEND', 'READY PODS', 'RESPONSES', '5XX'], rows) + leftOutNote;
 }
 
 function formatServers(
   { realServers = [] }: Pick<ServiceOverview, 'realServers'>,
-  view: InspectView,
+  context: InspectContext,
 ): string {
   const all = sumRealServers(realServers);
-  const { shown, rest } = limitList(all, 'servers', view);
+  const { shown, leftOutNote } = limitList(all, 'servers', context);
   const groupOf = ({ ipvsService, backend }: SummedRealServer): string =>
     ipvsService ?? backend ?? 'Not in IPVS';
   const hasGroups = new Set(all.map(groupOf)).size > 1;
   const rows = [...Map.groupBy(shown, groupOf)].flatMap(([group, servers]) =>
     servers.map((server, index) => ({
-      ...describeServer(server, view),
+      ...describeServer(server, context),
       heading: hasGroups && index === 0 ? group : undefined,
     })),
   );
   return (
-    formatTable(['REAL SERVER', 'STATE', 'WEIGHT', 'ACTIVE', 'INACT', 'CONN/S', 'LAST PROBE'], rows) + rest
+    formatTable(['REAL SERVER', 'STATE', 'WEIGHT', 'ACTIVE', 'INACT', 'CONN/S', 'LAST PROBE'], rows) +
+    leftOutNote
   );
 }
 
-function describeServer(server: SummedRealServer, view: InspectView): Row {
+function describeServer(server: SummedRealServer, context: InspectContext): Row {
   const { address, state, traffic, health, rows } = server;
   const weights = rows.flatMap(({ weight }) => weight ?? []);
   const [lowest, highest] = [Math.min(...weights), Math.max(...weights)];
@@ -417,12 +432,12 @@ function describeServer(server: SummedRealServer, view: InspectView): Row {
       address,
       state,
       weights.length === 0 ? undefined : lowest === highest ? String(lowest) : `${lowest}-${highest}`,
-      formatFigure(traffic?.activeConnections),
-      formatFigure(traffic?.inactiveConnections),
-      formatFigure(traffic?.connectionsPerSecond),
-      probe && `${result}, ${ageOf(probe.at, view)} ago`,
+      formatOptionalAmount(traffic?.activeConnections),
+      formatOptionalAmount(traffic?.inactiveConnections),
+      formatOptionalAmount(traffic?.connectionsPerSecond),
+      probe && `${result}, ${ageOf(probe.at, context)} ago`,
     ],
-    note: explainServer(server, view),
+    note: explainServer(server, context),
   };
 }
 
@@ -430,7 +445,7 @@ function describeServer(server: SummedRealServer, view: InspectView): Row {
  * Returns the note below a server's row. A server that serves with its configured weight needs none. `rows` has the
  * server's state on each director.
  */
-function explainServer(server: SummedRealServer, view: InspectView): string | undefined {
+function explainServer(server: SummedRealServer, context: InspectContext): string | undefined {
   const { state, reason, message, podName, nodeName, health, drain, rows, weight, configuredWeight } = server;
   const result = health?.lastProbe?.result ?? 'Passed';
   const hasFailedProbe = state !== 'Failing' && result !== 'Passed';
@@ -438,12 +453,12 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
   const identity = server.isSwitch ? `L7 switch ${pod ?? 'pod'}` : pod;
   if (reason === 'Configured' && !hasFailedProbe) return server.isSwitch && identity;
   const directors = rows.filter((row) => row.state === state).flatMap(({ director }) => director ?? []);
-  const { source, directors: allDirectors } = view.overview;
+  const { source, directors: allDirectors } = context.overview;
   const isOnSomeDirectors =
     source.kind === 'Cluster' && directors.length > 0 && directors.length < allDirectors.length;
   const failsCheck = state === 'Failing' && reason !== 'ConnectionsRefused';
   const since = failsCheck ? health?.since : drain?.since;
-  const leftMs = drain && Date.parse(drain.deadline) - Date.parse(view.overview.readAt);
+  const leftMs = drain && Date.parse(drain.deadline) - Date.parse(context.overview.readAt);
   return [
     reason !== 'Configured' && (message ? `${reason}: ${message.replace(/\.$/, '')}` : reason),
     failsCheck && health?.lastProbe?.result === 'Passed' && 'recovering',
@@ -452,7 +467,7 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
       configuredWeight !== undefined &&
       weight !== configuredWeight &&
       `configured weight ${configuredWeight}`,
-    since !== undefined && `for ${ageOf(since, view)}`,
+    since !== undefined && `for ${ageOf(since, context)}`,
     leftMs !== undefined && `drain ends within ${formatDuration(leftMs)}`,
     isOnSomeDirectors && `on ${directors.join(', ')}`,
     identity ?? false,
@@ -462,8 +477,8 @@ function explainServer(server: SummedRealServer, view: InspectView): string | un
 }
 
 /** Lists the services of a director: those that are not ready come first, and then the busiest. */
-function formatServicesOf(director: string, view: InspectView): string {
-  const all = view.overview.services
+function formatServicesOf(director: string, context: InspectContext): string {
+  const all = context.overview.services
     .flatMap((service) =>
       service.directors
         .filter(({ name }) => name === director)
@@ -473,34 +488,34 @@ function formatServicesOf(director: string, view: InspectView): string {
       ({ onDirector: a }, { onDirector: b }) =>
         compareStates(a, b) || (b.traffic?.activeConnections ?? 0) - (a.traffic?.activeConnections ?? 0),
     );
-  const { shown, rest } = limitList(all, 'services', view);
+  const { shown, leftOutNote } = limitList(all, 'services', context);
   const rows = shown.map(({ service: { object, addresses }, onDirector }) => ({
     cells: [
       objectKey(object),
       formatState(onDirector),
       addresses[0] && `${addresses[0].ip}${addresses.length > 1 ? ` +${addresses.length - 1}` : ''}`,
-      formatFigure(onDirector.traffic?.activeConnections),
-      formatFigure(onDirector.traffic?.connectionsPerSecond),
+      formatOptionalAmount(onDirector.traffic?.activeConnections),
+      formatOptionalAmount(onDirector.traffic?.connectionsPerSecond),
     ],
   }));
-  return formatTable(['SERVICE', 'STATE', 'VIP', 'ACTIVE', 'CONN/S'], rows) + rest;
+  return formatTable(['SERVICE', 'STATE', 'VIP', 'ACTIVE', 'CONN/S'], rows) + leftOutNote;
 }
 
-function formatEvents(view: InspectView): string {
-  const { events, source, directors } = view.overview;
-  const { shown } = limitList(events.toReversed(), 'events', view);
+function formatEvents(context: InspectContext): string {
+  const { events, source, directors } = context.overview;
+  const { shown } = limitList(events.toReversed(), 'events', context);
   const formatEvent = ({ at, reason, message, director, count = 1 }: OverviewEvent): string => {
     const place =
       director !== undefined && source.kind === 'Cluster' && directors.length > 1 ? ` on ${director}` : '';
     return wrap(
       `${reason}${count > 1 ? ` (${count} times)` : ''}${place}: ${message}`,
-      `  ${ageOf(at, view).padStart(4)} ago  `,
+      `  ${ageOf(at, context).padStart(4)} ago  `,
     );
   };
   return shown.length === 0 ? '' : ['Recent events', ...shown.toReversed().map(formatEvent)].join('\n');
 }
 
 /** Formats the notes on what could not be read. */
-function formatMissingParts({ overview }: InspectView): string {
+function formatMissingParts({ overview }: InspectContext): string {
   return overview.gaps.map(({ message }) => wrap(message, 'Missing  ')).join('\n');
 }

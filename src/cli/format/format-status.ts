@@ -13,7 +13,7 @@ import {
 import { groupProblems, type ProblemGroup } from './problem-groups.ts';
 import { formatAmount, formatTable, wrap, type Row } from './screen.ts';
 
-/** How much is listed. The rest is counted. */
+/** How many items of each kind are listed without `-o wide`. The rest are only counted. */
 const shortLimits = { services: 30, messages: 3, names: 3 };
 const noLimits = { services: Infinity, messages: Infinity, names: Infinity };
 type Limits = typeof shortLimits;
@@ -132,8 +132,8 @@ function formatDirectors({ directors }: Overview): string {
         director.reason === 'Serving' ? director.state : formatStateOrReason(director),
         director.role,
         director.version,
-        formatFigure(director.traffic?.activeConnections),
-        formatFigure(director.traffic?.connectionsPerSecond),
+        formatRounded(director.traffic?.activeConnections),
+        formatRounded(director.traffic?.connectionsPerSecond),
         director.addresses && formatFirstAndCount(director.addresses),
       ],
       note: formatRoleWithReason(director),
@@ -165,7 +165,7 @@ function formatPools({ pools }: Overview): string {
     pools.map((pool) => [
       pool.isDefault ? `${pool.name} (default)` : pool.name,
       formatStateOrReason(pool),
-      pool.size && `${formatFigure(pool.allocated)}/${sizeOf(pool.size)}`,
+      pool.size && `${formatRounded(pool.allocated)}/${sizeOf(pool.size)}`,
       formatFirstAndCount([
         ...pool.ranges,
         ...(pool.interceptedNetworks ?? []).map((network) => `intercepts ${network}`),
@@ -196,7 +196,7 @@ function formatServices({ services, source }: Overview, limits: Limits): string 
       formatStateOrReason(service),
       // `Only` means that the servers are all pods of the L7 switch (HAProxy).
       counts && `${counts.serving}/${counts.total}${service.countsSwitches === 'Only' ? ' L7' : ''}`,
-      formatFigure(traffic?.connectionsPerSecond),
+      formatRounded(traffic?.connectionsPerSecond),
       isLong ? undefined : vips,
     ];
     return { cells, note: isLong ? `VIP ${vips}` : undefined };
@@ -219,7 +219,7 @@ function formatStateOrReason({ state, reason }: ExplainedState): string {
   return state === 'Ready' ? state : reason;
 }
 
-function formatFigure(value: number | undefined): string | undefined {
+function formatRounded(value: number | undefined): string | undefined {
   return value === undefined ? undefined : formatAmount(Math.round(value));
 }
 

@@ -9,26 +9,26 @@ import {
 import { objectKey } from '#base';
 import type { ExplainedServer, WeightsExplanation } from '#weight-pools';
 import { weightReasons } from '#weight';
-import { foldText, pageWidth } from '../fold-text.ts';
+import { wrapText, pageWidth } from '../fold-text.ts';
 import { formatWideTable } from './screen.ts';
 
 /**
  * Formats the output of `weights explain` for one VirtualService: the measurements, the steps of the computation, and
  * the weights.
  */
-export function formatExplanation(explanation: WeightsExplanation): string {
+export function formatWeightsExplanation(explanation: WeightsExplanation): string {
   const { virtualService, scheduler, policy, verdict: loadState, warnings, servers } = explanation;
   const head = [
-    foldText(
+    wrapText(
       `VirtualService ${virtualService}: weightPolicy ${policy.type}${formatBounds(policy)}, scheduler ${scheduler}`,
     ),
-    foldText(
+    wrapText(
       `${loadState.isFromLoad ? 'yes' : 'no'} (${loadState.reason}). ${loadState.message}`,
       labelOf('computed'),
     ),
     ...formatMetrics(explanation),
-    foldText(formatDirectors(explanation), labelOf('connections')),
-    ...warnings.map((warning) => foldText(warning, labelOf('warning'))),
+    wrapText(formatDirectors(explanation), labelOf('connections')),
+    ...warnings.map((warning) => wrapText(warning, labelOf('warning'))),
   ];
   if (servers.length === 0) return `${head.join('\n')}\n\nNo real server found.\n`;
   const sections = [head.join('\n'), formatTable(servers), ...servers.map(formatServer)];
@@ -36,7 +36,7 @@ export function formatExplanation(explanation: WeightsExplanation): string {
 }
 
 /** Formats the weights of a VirtualService that has no load-based weights. */
-export function formatStatic(
+export function formatStaticWeights(
   virtualService: VirtualServiceResource,
   realServers: readonly RealServerResource[],
 ): string {
@@ -53,7 +53,7 @@ export function formatStatic(
       : String(realServer.spec.weight),
     readRealServerStatus(realServer).endpointsReady ?? '-',
   ]);
-  const head = foldText(
+  const head = wrapText(
     `VirtualService ${objectKey(metadata)}, scheduler ${spec.scheduler}: ${why}. Each endpoint has the weight of its RealServer. "lvs-operator weights explain" without a name says which policy fits.`,
   );
   return `${head}\n\n${rows.length === 0 ? 'No real servers.' : formatWideTable(['REAL SERVER', 'WEIGHT', 'ENDPOINTS READY'], rows)}\n`;
@@ -63,7 +63,7 @@ export function formatStatic(
  * Formats the weights from the statuses of RealServers, which lack the measurements and the steps of the computation.
  * @param addresses the servers to show, or none for all
  */
-export function formatFromStatuses(
+export function formatWeightsFromStatuses(
   virtualService: VirtualServiceResource,
   realServers: readonly RealServerResource[],
   addresses: readonly string[],
@@ -90,12 +90,12 @@ export function formatFromStatuses(
       })),
   );
   return [
-    foldText(`VirtualService ${objectKey(metadata)}: weightPolicy ${type}, scheduler ${spec.scheduler}`),
-    `${foldText(loadStateText, labelOf('computed'))}\n`,
+    wrapText(`VirtualService ${objectKey(metadata)}: weightPolicy ${type}, scheduler ${spec.scheduler}`),
+    `${wrapText(loadStateText, labelOf('computed'))}\n`,
     `${rows.length === 0 ? 'No real server found.' : formatTable(rows)}\n`,
     ...[...new Set(rows.map(({ reason }) => reason))].flatMap((reason) => {
       const text = (weightReasons as Readonly<Record<string, string>>)[reason];
-      return text === undefined ? [] : [foldText(text, `${reason}: `)];
+      return text === undefined ? [] : [wrapText(text, `${reason}: `)];
     }),
     '',
   ].join('\n');
@@ -107,11 +107,11 @@ function formatBounds({ base, minPercent, maxPercent, type }: WeightsExplanation
 }
 
 function formatMetrics({ metrics }: WeightsExplanation): readonly string[] {
-  if (metrics === undefined) return [foldText('not used by this policy', labelOf('metrics'))];
+  if (metrics === undefined) return [wrapText('not used by this policy', labelOf('metrics'))];
   const { source, query, failure } = metrics;
   return [
-    foldText(`${source}${failure === undefined ? '' : `, fails: ${failure}`}`, labelOf('metrics')),
-    ...(query === undefined ? [] : [foldText(query, labelOf('query'))]),
+    wrapText(`${source}${failure === undefined ? '' : `, fails: ${failure}`}`, labelOf('metrics')),
+    ...(query === undefined ? [] : [wrapText(query, labelOf('query'))]),
   ];
 }
 
@@ -158,10 +158,10 @@ function formatServer(server: ExplainedServer): string {
   const origin =
     podName === undefined ? `RealServer ${realServer}` : `pod ${podName} of RealServer ${realServer}`;
   const lines = steps.map(({ step, value, text }) =>
-    foldText(text, `  ${step.padEnd(15)} ${formatValue(value).padStart(9)}  `),
+    wrapText(text, `  ${step.padEnd(15)} ${formatValue(value).padStart(9)}  `),
   );
   const result = `configured ${configuredWeight}, advised ${advisedWeight ?? 'none'}, effective ${effectiveWeight}: ${because}`;
-  return [foldText(`${address}, ${origin}`), ...lines, foldText(result, '  => ')].join('\n');
+  return [wrapText(`${address}, ${origin}`), ...lines, wrapText(result, '  => ')].join('\n');
 }
 
 function formatValue(value: number | undefined): string {

@@ -1,12 +1,12 @@
 /** Lays out text for a terminal of 80 columns. `printable` escapes the control characters in the text. */
 import { printable } from '#overview';
-import { foldText } from '../fold-text.ts';
+import { wrapText } from '../fold-text.ts';
 
 const width = 80;
 
 /** Wraps between words. A word that is longer than a line, such as a path, stays whole so that it can be copied. */
 export function wrap(text: string, firstLinePrefix = ''): string {
-  return foldText(printable(text).trim(), firstLinePrefix, width);
+  return wrapText(printable(text).trim(), firstLinePrefix, width);
 }
 
 /**
@@ -75,13 +75,14 @@ function fitWidths(titles: readonly string[], body: readonly (readonly string[])
   );
   const excess = widths.reduce((sum, columnWidth) => sum + columnWidth + 2, -2) - width;
   for (let left = excess; left > 0; left--) {
-    // The last column cannot continue on the next line.
+    // The last column is never narrowed, because it cannot continue on the next line.
     const widest = Math.max(...widths.slice(0, -1));
     widths[widths.indexOf(widest)] = widest - 1;
   }
   return widths;
 }
 
+/** Formats one row. After a cell that is wider than its column, the remaining cells continue on the next line. */
 function formatRow(cells: readonly string[], widths: readonly number[]): string {
   const lines: string[] = [];
   let line = '';

@@ -2,7 +2,7 @@
 import { styleText } from 'node:util';
 import { printableLines } from '#overview';
 import type { CommandIo } from '../command.ts';
-import { foldText } from '../fold-text.ts';
+import { wrapText } from '../fold-text.ts';
 
 /** Moves the cursor to the top left corner, and clears the screen. */
 const clearScreen = '\u001B[H\u001B[2J';
@@ -17,7 +17,10 @@ const colours = [
   ['green', /^ok(?= {2})|(?<= {2})(?:Ready|Serving|Up)(?= {2}|$)/gm],
 ] as const;
 
-/** Escapes control characters, which can only come from users' text. On a terminal, also wraps lines and adds colour. */
+/**
+ * Escapes control characters, which can only come from users' text. On a terminal, also wraps lines and adds colour.
+ * @param printsData whether the standard output is data, such as JSON, which must stay unchanged
+ */
 export function adaptToTerminal(io: CommandIo, { printsData }: { readonly printsData: boolean }): CommandIo {
   const { isTerminal, columns = Infinity, env } = io;
   const hasColour = isTerminal && (env['NO_COLOR'] ?? '') === '' && env['TERM'] !== 'dumb';
@@ -42,13 +45,13 @@ function wrapLine(line: string, columns: number): string {
   const head = line.slice(0, Math.max(0, cut)).trimEnd();
   if (line.length <= columns || head === '') return line;
   const indent = ' '.repeat(Math.min(line.search(/\S/) + 4, columns / 2));
-  return `${head}\n${foldText(line.slice(cut).trim(), indent, columns)}`;
+  return `${head}\n${wrapText(line.slice(cut).trim(), indent, columns)}`;
 }
 
 function highlight(text: string): string {
   return colours.reduce(
-    (done, [colour, words]) =>
-      done.replaceAll(words, (word) => styleText(colour, word, { validateStream: false })),
+    (coloured, [colour, words]) =>
+      coloured.replaceAll(words, (word) => styleText(colour, word, { validateStream: false })),
     text,
   );
 }

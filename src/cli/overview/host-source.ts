@@ -29,7 +29,7 @@ import { formatDuration } from '../format/screen.ts';
 import { askConnections, askStats } from '../process/ask-stats.ts';
 import { systemClock } from '../system-clock.ts';
 import { withSwitch } from './host-switch.ts';
-import { ageOfStatus } from './status-age.ts';
+import { checkStatusAge } from './status-age.ts';
 
 type OverviewParts = Omit<Overview, 'schemaVersion' | 'source' | 'readAt'>;
 const unknownResponse = { reason: 'Unreadable', cause: 'its response is unknown' } as const;
@@ -166,7 +166,7 @@ function readStatusFile(stateDirectory: string): OverviewParts | undefined {
     gaps: findTruncated(status),
   };
   const writtenMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-  const age = ageOfStatus(status, systemClock.wallMs() - writtenMs, stateDirectory);
+  const age = checkStatusAge(status, systemClock.wallMs() - writtenMs, stateDirectory);
   if (age.kind === 'current') return parts;
   const cause: Problem =
     age.kind === 'ended'

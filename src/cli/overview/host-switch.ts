@@ -63,7 +63,7 @@ export async function withSwitch(
     services.set(key, {
       ...service,
       listeners: [...(service.listeners ?? []), listener],
-      ...(live && joinListener(service, live)),
+      ...(live && addListenerContents(service, live)),
     });
   }
   const evaluatedServices = [...services].map(([key, service]) => {
@@ -77,7 +77,7 @@ export async function withSwitch(
     problems: [
       ...overview.problems,
       ...problems,
-      ...evaluatedServices.flatMap(listFailing),
+      ...evaluatedServices.flatMap(listFailingServers),
       // `causes` are the problems of the report, split into fields. The director reads the same files and reports their
       // syntax errors too, so problems at a location that the overview already has are left out.
       ...(report.causes ?? report.problems.map(parseLegacyProblem))
@@ -95,9 +95,9 @@ function evaluateSwitch(report: SwitchReport): ExplainedState {
   if (isSwitchHealthy(report, isProcessRunning, systemClock.wallMs()))
     return { state: 'Ready', reason: 'Serving', message: '' };
   if (!isProcessRunning) {
-    const rest = report.isServing ? ' HAProxy keeps serving the last routes.' : '';
+    const haproxyNote = report.isServing ? ' HAProxy keeps serving the last routes.' : '';
     const state = report.isServing ? 'Degraded' : 'NotReady';
-    return { state, reason: 'NotRunning', message: `The L7 switch is not running.${rest}` };
+    return { state, reason: 'NotRunning', message: `The L7 switch is not running.${haproxyNote}` };
   }
   return report.isServing
     ? { state: 'Unknown', reason: 'StatusStale', message: 'The L7 switch has stopped writing its status.' }
@@ -150,7 +150,7 @@ function describeWithoutDirector(object: ObjectRef, switchState: ExplainedState)
  * Adds the routes and servers of a listener to its service, each only once: the ports of one VirtualService often have
  * the same routes.
  */
-function joinListener(
+function addListenerContents(
   { routes = [], realServers = [] }: ServiceOverview,
   live: ListenerStats,
 ): Pick<ServiceOverview, 'routes' | 'realServers'> {
@@ -162,7 +162,10 @@ function joinListener(
   };
 }
 
-function listFailing({ object: service, realServers = [] }: ServiceOverview): readonly ReportedProblem[] {
+function listFailingServers({
+  object: service,
+  realServers = [],
+}: ServiceOverview): readonly ReportedProblem[] {
   return realServers
     .filter(({ backend, state }) => backend !== undefined && state === 'Failing')
     .map(({ address, object, reason, message }) => ({

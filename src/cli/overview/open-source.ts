@@ -16,14 +16,14 @@ export interface OpenedSource {
   readonly isAllNamespaces: boolean;
 }
 
-/** Opens the host or the cluster that `viewFlags` choose. */
+/** Opens this host or a cluster, as the flags of the command line (`hostOrClusterFlags`) choose. */
 export async function openOverviewSource(input: CommandInput, io: CommandIo): Promise<OpenedSource> {
   const target = await chooseTarget(input, io);
   const { kind, namespace, isContextNamespace = false } = target;
   const source =
     target.kind === 'host'
       ? openHostSource({ stateDirectory: target.stateDirectory })
-      : openCluster(target, input);
+      : openClusterOverview(target, input);
   return {
     source,
     kind,
@@ -33,7 +33,7 @@ export async function openOverviewSource(input: CommandInput, io: CommandIo): Pr
   };
 }
 
-export function openCluster(
+export function openClusterOverview(
   { connection, context, isAllNamespaces }: ClusterTarget,
   { strings }: CommandInput,
 ): OverviewSource {

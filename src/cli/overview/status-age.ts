@@ -8,7 +8,7 @@ import type { StatusAge } from '../format/format-host-details.ts';
  * even if nothing has changed.
  * @param sinceMs the time since the director wrote or confirmed the status; negative after a clock step
  */
-export function ageOfStatus(
+export function checkStatusAge(
   { pid, pidNamespace, confirmSeconds = 10 }: DirectorStatus,
   sinceMs: number,
   stateDirectory: string,

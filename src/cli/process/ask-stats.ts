@@ -14,7 +14,7 @@ export function askStats(
   stats: StatsQuery,
   onPart?: (part: string) => void,
 ): Promise<StatsResponse> {
-  return ask(folder, JSON.stringify({ stats }), onPart);
+  return sendRequest(folder, JSON.stringify({ stats }), onPart);
 }
 
 /**
@@ -26,20 +26,24 @@ export function askConnections(
   query: string,
   onPart?: (part: string) => void,
 ): Promise<StatsResponse> {
-  return ask(folder, JSON.stringify({ connections: query }), onPart);
+  return sendRequest(folder, JSON.stringify({ connections: query }), onPart);
 }
 
-async function ask(folder: string, request: string, onPart?: (part: string) => void): Promise<StatsResponse> {
+async function sendRequest(
+  folder: string,
+  request: string,
+  onPart?: (part: string) => void,
+): Promise<StatsResponse> {
   const file = controlSocketFile(folder);
-  let isFigures = false;
+  let isStatsDocument = false;
   const consumePart = (text: string): boolean => {
-    isFigures ||= text.startsWith('{"schemaVersion":');
-    if (isFigures) onPart?.(text);
-    return isFigures && onPart !== undefined;
+    isStatsDocument ||= text.startsWith('{"schemaVersion":');
+    if (isStatsDocument) onPart?.(text);
+    return isStatsDocument && onPart !== undefined;
   };
   try {
     const line = await askControlSocket(file, request, consumePart);
-    if (isFigures) return { line };
+    if (isStatsDocument) return { line };
     const problem = /^\{"problem":"(.*)"\}$/.exec(line)?.[1] ?? 'its response is unknown';
     // A release without `stats` responds that its version does not support the request. No other problem has that word.
     return problem.includes('version')

@@ -2,7 +2,7 @@ import { totalmem } from 'node:os';
 import { readText } from '#runtime';
 
 /** The file descriptors reserved for listeners, pipes and logs. */
-const otherFiles = 1000;
+const reservedDescriptors = 1000;
 /** The most memory that a busy connection with TLS was measured to take. */
 const connectionBytes = 95 * 1024;
 
@@ -26,15 +26,15 @@ export function findLowFileLimit(
   limits = readText('/proc/self/limits'),
 ): number | undefined {
   const limit = parseFileLimit(limits);
-  return limit < 2 * connections + otherFiles ? limit : undefined;
+  return limit < 2 * connections + reservedDescriptors ? limit : undefined;
 }
 
 /**
- * Divides the hard limit of open files. Of the descriptors that the connections do not need, HAProxy gets at most half
- * as extra files. The rest stays free for the sockets of many listeners.
+ * Divides the hard limit of open files. Each connection needs two file descriptors. Of those that remain, HAProxy gets
+ * at most half as `extraFiles`, for HTTP/2 requests and requests to authorization servers. The rest stays free for the
+ * sockets of many listeners.
  * @param maxConnections undefined if HAProxy takes as many as the limit allows
- * @returns how many connections HAProxy can hold at once (an estimate without `maxConnections`), and the file
- * descriptors that it gets beyond two for each connection
+ * @returns how many connections HAProxy can hold at once (an estimate without `maxConnections`), and `extraFiles`
  */
 export function divideFileLimit(
   maxConnections: number | undefined,
@@ -42,7 +42,7 @@ export function divideFileLimit(
 ): { readonly expectedConnections: number; readonly extraFiles: number } {
   const limit = parseFileLimit(limits);
   if (maxConnections === undefined) return { expectedConnections: Math.floor(limit * 0.45), extraFiles: 0 };
-  const left = Math.max(0, limit - 2 * maxConnections - otherFiles);
+  const left = Math.max(0, limit - 2 * maxConnections - reservedDescriptors);
   return {
     expectedConnections: maxConnections,
     extraFiles: Math.min(3 * maxConnections, Math.floor(left / 2)),

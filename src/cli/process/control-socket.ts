@@ -52,17 +52,21 @@ export async function openControlSocket(
 
 /**
  * Sends one line to a control socket.
- * @param take gets the text that has arrived so far, after each part. If it returns true, it has consumed that text,
- * which is then not part of the result.
+ * @param consumePart gets the text that has arrived so far, after each part. If it returns true, it has consumed that
+ * text, which is then not part of the result.
  * @returns the response
  * @throws Error from the system when no process responds
  */
-export async function askControlSocket(file: string, line: string, take?: PartConsumer): Promise<string> {
+export async function askControlSocket(
+  file: string,
+  line: string,
+  consumePart?: PartConsumer,
+): Promise<string> {
   const socket = connect(file);
   socket.setTimeout(timeoutMs, () => socket.destroy(new Error(`no response within ${timeoutMs / 1000} s`)));
   socket.write(`${line}\n`);
   try {
-    return await readLine(socket, maxResponseLength, take);
+    return await readLine(socket, maxResponseLength, consumePart);
   } finally {
     socket.destroy();
   }
@@ -81,12 +85,12 @@ async function serve(socket: Socket, respond: (line: string) => ControlResponse)
   }
 }
 
-async function readLine(socket: Socket, maxLength: number, take?: PartConsumer): Promise<string> {
+async function readLine(socket: Socket, maxLength: number, consumePart?: PartConsumer): Promise<string> {
   let text = '';
   for await (const chunk of socket.setEncoding('utf8').iterator({ destroyOnReturn: false })) {
     const end = String(chunk).indexOf('\n');
     text += end < 0 ? String(chunk) : String(chunk).slice(0, end);
-    if (take?.(text) === true) text = '';
+    if (consumePart?.(text) === true) text = '';
     if (text.length > maxLength) break;
     if (end >= 0) return text;
   }

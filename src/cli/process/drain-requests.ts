@@ -38,7 +38,7 @@ function respond(
   director: RunningDirector | undefined,
 ): DrainResponse {
   if (director === undefined) return { problem: 'the director is still starting; try again in a moment' };
-  // Only a director that runs from files has `local`.
+  // `local` stands in for the Director object of a cluster. Only a director that runs from files has it.
   if (director.local === undefined)
     return { problem: 'this director is part of a cluster; name its node: "drain director NODE"' };
   if (maintenance !== undefined) {

@@ -1,7 +1,7 @@
 import { formatErrorForUser, type Timers } from '#base';
 import { openControlSocket, type ControlResponse, type ControlSocket } from './control-socket.ts';
 import { logLevels, type LogLevel } from '../flags/log-flags.ts';
-import type { OpenLog } from './logger.ts';
+import type { AdjustableLog } from './logger.ts';
 
 /** A request to set the log level. Without a level, it queries the current one. */
 export interface LogLevelRequest {
@@ -28,7 +28,7 @@ export const maxLogLevelSeconds = 86_400;
  */
 export async function openLogLevelSocket(
   folder: string,
-  log: OpenLog,
+  log: AdjustableLog,
   timers: Timers,
   handleOther: (line: string) => ControlResponse | undefined = () => undefined,
 ): Promise<ControlSocket> {
@@ -54,12 +54,12 @@ export async function openLogLevelSocket(
 }
 
 class LogLevelControl {
-  readonly #log: OpenLog;
+  readonly #log: AdjustableLog;
   readonly #timers: Timers;
   readonly #startupLevel: LogLevel;
   #cancelReset = (): void => {};
 
-  constructor(log: OpenLog, timers: Timers) {
+  constructor(log: AdjustableLog, timers: Timers) {
     this.#log = log;
     this.#timers = timers;
     this.#startupLevel = log.threshold.level;
@@ -108,6 +108,6 @@ function parseRequest(line: string): LogLevelRequest | undefined {
   const seconds = parts.get('seconds');
   if (level === undefined) return parts.size === 0 ? {} : undefined;
   if (seconds === undefined) return { level };
-  const isTime = typeof seconds === 'number' && seconds > 0 && seconds <= maxLogLevelSeconds;
-  return isTime ? { level, seconds } : undefined;
+  const isValidDuration = typeof seconds === 'number' && seconds > 0 && seconds <= maxLogLevelSeconds;
+  return isValidDuration ? { level, seconds } : undefined;
 }

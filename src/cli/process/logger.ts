@@ -8,13 +8,13 @@ export interface LogThreshold {
   level: LogLevel;
 }
 
-export interface OpenLog {
+export interface AdjustableLog {
   readonly logger: Logger;
   readonly threshold: LogThreshold;
 }
 
 /** Opens the log as `logFlags` say. @throws UsageError */
-export function openLog(input: CommandInput, io: CommandIo): OpenLog {
+export function openLog(input: CommandInput, io: CommandIo): AdjustableLog {
   const level = requireOneOf(input, 'log-level', logLevels) as LogLevel;
   const threshold = { level };
   return {

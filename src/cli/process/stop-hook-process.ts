@@ -15,11 +15,16 @@ import { openLog } from './logger.ts';
 const timeSources = { clock: systemClock, timers: systemTimers };
 
 /** Runs the hooks now if the VIPs leave anyway, and otherwise hands them to the helper process. */
-export async function deliverStopHooks(hooks: StopHooks, keepsVips: boolean, logger: Logger): Promise<void> {
+export async function runOrDeferStopHooks(
+  hooks: StopHooks,
+  keepsVips: boolean,
+  logger: Logger,
+): Promise<void> {
   // The hooks can wait only if keepalived keeps running (`canWait`), so that a restart would move no VIP. PID 1 cannot
   // leave a helper behind, because a container ends with its first process.
   const mayRestart = keepsVips && hooks.canWait && process.pid !== 1 && !isShuttingDown();
-  if (mayRestart && (await handOver(hooks))) logger.info('the Stop hooks run unless the director restarts');
+  if (mayRestart && (await handToHelper(hooks)))
+    logger.info('the Stop hooks run unless the director restarts');
   else await runStopHooks(hooks, { ...timeSources, logger });
 }
 
@@ -31,7 +36,7 @@ function isShuttingDown(): boolean {
 }
 
 /** @returns whether the new process has the hooks */
-function handOver(hooks: StopHooks): Promise<boolean> {
+function handToHelper(hooks: StopHooks): Promise<boolean> {
   // The helper inherits the output only if that is the journal. The reader of a pipe would have to wait until the
   // helper exits.
   const log = process.env['JOURNAL_STREAM'] === undefined ? 'ignore' : 'inherit';
@@ -49,8 +54,8 @@ function handOver(hooks: StopHooks): Promise<boolean> {
   });
 }
 
-/** The main function of the helper process that `handOver` starts. @returns the exit status */
-export async function takeStopHooks(
+/** The main function of the helper process that `handToHelper` starts. @returns the exit status */
+export async function runStopHookHelper(
   input: CommandInput,
   io: CommandIo,
   stopped: Promise<string>,

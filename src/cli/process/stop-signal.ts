@@ -16,11 +16,12 @@ export function waitForStop(): Promise<string> {
  */
 export function obeyStopSignals(): void {
   if (process.pid !== 1) return;
-  const caught = readCaughtSignals();
+  const handledSignalMask = readCaughtSignals();
   for (const signal of stopSignals) {
     const number = constants.signals[signal];
     // Node.js starts with a one-shot handler (SA_RESETHAND). If that is gone, the signal has already arrived.
-    if (caught !== undefined && (caught & (1 << (number - 1))) === 0) process.exit(128 + number);
+    if (handledSignalMask !== undefined && (handledSignalMask & (1 << (number - 1))) === 0)
+      process.exit(128 + number);
     process.on(signal, () => {
       if (process.listenerCount(signal) === 1) process.exit(128 + number);
     });

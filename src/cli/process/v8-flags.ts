@@ -27,7 +27,7 @@ export function sizeHeapFor(command: string): void {
  * Runs one-off work without V8's optimizing compilers, while clients wait. They would finish only after the work is
  * done, and they double its time on a single-CPU host.
  */
-export async function withoutOptimizing<T>(work: () => Promise<T>): Promise<T> {
+export async function withoutV8Optimizers<T>(work: () => Promise<T>): Promise<T> {
   setFlagsFromString('--no-maglev --no-turbofan');
   try {
     return await work();

@@ -6,7 +6,7 @@ import path from 'node:path';
 import { describe, it } from 'node:test';
 import { parseCommandLine } from '../../../src/cli/command.ts';
 import { commands as entries, loadCommands } from '../../../src/cli/commands.ts';
-import { packagedPaths, withPackagedPaths } from '../../../src/cli/flags/packaged-paths.ts';
+import { packagedPaths, withDefaultPackagePaths } from '../../../src/cli/flags/packaged-paths.ts';
 import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
 import { runCommand } from './run-command.ts';
 import { productFile, runProduct } from './run-product.ts';
@@ -95,7 +95,7 @@ describe('the command line', () => {
 
   it('a command line without objects means those of the package, and one with objects does not', () => {
     const complete = (strings: object, positionals: string[] = []) =>
-      withPackagedPaths({ strings, booleans: {}, positionals }, (flag) => packagedPaths[flag]).strings;
+      withDefaultPackagePaths({ strings, booleans: {}, positionals }, (flag) => packagedPaths[flag]).strings;
     assert.deepEqual(complete({}), packagedPaths);
     assert.deepEqual(complete({ config: 'mine.yaml' }), { ...packagedPaths, config: 'mine.yaml' });
     assert.deepEqual(complete({ manifests: 'mine' }), { manifests: 'mine' });

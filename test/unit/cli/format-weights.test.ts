@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { VirtualServiceSpec } from '#api';
-import { foldText } from '../../../src/cli/fold-text.ts';
-import { formatExplanation } from '../../../src/cli/format/format-weights.ts';
+import { wrapText } from '../../../src/cli/fold-text.ts';
+import { formatWeightsExplanation } from '../../../src/cli/format/format-weights.ts';
 import { explainPool } from '../../../src/balancing/weight-pools/weight-explanation.ts';
 import { WeightPool, type PoolServer } from '../../../src/balancing/weight-pools/weight-pool.ts';
 
@@ -55,7 +55,7 @@ function explained(weightPolicy: object, scheduler?: string): string {
     { name: 'n1', failure: undefined },
     { name: 'n2', failure: 'director n2 did not respond within 3 s' },
   ];
-  return formatExplanation(explainPool(poolOf(weightPolicy, scheduler), directors));
+  return formatWeightsExplanation(explainPool(poolOf(weightPolicy, scheduler), directors));
 }
 
 describe('an explanation for people', () => {
@@ -109,7 +109,7 @@ describe('an explanation for people', () => {
 
 describe('folding', () => {
   it('breaks between words, indents, and leaves long words whole', () => {
-    assert.equal(foldText('one two three', '> ', 9), '> one two\n  three');
-    assert.equal(foldText('a-very-long-word x', '', 5), 'a-very-long-word\nx');
+    assert.equal(wrapText('one two three', '> ', 9), '> one two\n  three');
+    assert.equal(wrapText('a-very-long-word x', '', 5), 'a-very-long-word\nx');
   });
 });

@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { parseCommandLine, type CommandInput, type CommandIo } from '../../../src/cli/command.ts';
 import { findKubeconfig } from '../../../src/cli/flags/cluster-flags.ts';
 import { isJson, outputFlags } from '../../../src/cli/flags/output-flags.ts';
-import { chooseTarget, viewFlags } from '../../../src/cli/flags/view-flags.ts';
+import { chooseTarget, hostOrClusterFlags } from '../../../src/cli/flags/view-flags.ts';
 import { adaptProgramName } from '../../../src/cli/program-name.ts';
 import { runCommandLine } from '../../../src/cli/run.ts';
 import { kubeconfigCredentials, type CredentialSource } from '#kube';
@@ -13,7 +13,7 @@ import { temporaryFolder } from '../objects/manifests/temporary-folder.ts';
 import { runCommand } from './run-command.ts';
 
 function parse(line: string): CommandInput {
-  const flags = [...viewFlags, ...outputFlags];
+  const flags = [...hostOrClusterFlags, ...outputFlags];
   const command = { name: '', usage: '', description: '', flags, takesArguments: false };
   return parseCommandLine({ ...command, run: () => Promise.resolve(0) }, line.split(' ').filter(Boolean));
 }
