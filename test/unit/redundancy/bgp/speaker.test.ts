@@ -188,7 +188,7 @@ describe('the sessions of a director', () => {
 
   it('follow their pools while an edit waits for its turn', async () => {
     const host = Object.assign(new Host(), { up: ['router'] });
-    const check = host.start({ members: { count: 2 }, heard: () => new Map(), send: quiet });
+    const check = host.start({ members: { count: 2 }, lastMessagesOf: () => new Map(), send: quiet });
     await check([pool(), bgpPeer({ bfd: {} })]);
     const edited = [pool({ communities: ['1:2'] }), bgpPeer({ holdSeconds: 9 })];
     await check(edited);

@@ -131,7 +131,7 @@ function describeFacts({ role, servers, scripts, links, process }: State, addres
       return {
         name: ip,
         vips: [ip],
-        isLost,
+        hasNoWorkingServer: isLost,
         hasFallback: servers === 'sorry',
         hasServerInUse: !isLost || servers === 'sorry' || servers === 'silent',
         intervalMs: 2000,
