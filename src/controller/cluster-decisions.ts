@@ -69,7 +69,7 @@ export class ClusterDecisions implements Omit<Decisions, 'state' | 'wakeAtMs'> {
   readonly #states = new Map<ObjectKey, ServiceState>();
   /**
    * The address requests, as text, of each VirtualService that was accepted with its present sharing keys (`sharedAs`).
-   * `decide` keeps them in `state.claims.members`.
+   * `decide` keeps them in `state.wantedAddresses.sharingMembers`.
    */
   readonly #sharingMembers = new Map<ObjectKey, string>();
   /** The addresses, RealServers and IPVS table size that each VirtualService had at its last decision. */

@@ -13,7 +13,7 @@ import {
   parseBackendRef,
   parseDirectorPod,
   parseGatewayRoute,
-  ownKindParser,
+  parserOf,
   textOf,
   type BackendRef,
 } from '#cluster';
@@ -22,12 +22,12 @@ import type { KubeObject } from '#kube';
 import type { ExplainedState, OverviewEvent, ReportedProblem } from '#overview';
 
 export function readVirtualService(object: KubeObject) {
-  const resource = ownKindParser('VirtualService')(object);
+  const resource = parserOf('VirtualService')(object);
   return { ...resource, status: readVirtualServiceStatus(resource) };
 }
 
 export function readRealServer(object: KubeObject) {
-  const resource = ownKindParser('RealServer')(object);
+  const resource = parserOf('RealServer')(object);
   return {
     ...resource,
     version: object.metadata.resourceVersion ?? '0',
@@ -36,13 +36,13 @@ export function readRealServer(object: KubeObject) {
 }
 
 export function readPool(object: KubeObject) {
-  const resource = ownKindParser('AddressPool')(object);
+  const resource = parserOf('AddressPool')(object);
   const ranges = listOf(fieldsOf(object['spec'])['addresses']).map(String);
   return { ...resource, ranges, status: readAddressPoolStatus(resource) };
 }
 
 export function readDirector(object: KubeObject) {
-  const resource = ownKindParser('Director')(object);
+  const resource = parserOf('Director')(object);
   return {
     name: resource.metadata.name,
     // The controller marks a director that has stopped reporting. The status of such a director is out of date.

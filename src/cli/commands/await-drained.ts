@@ -1,6 +1,6 @@
 import { readDirectorStatus } from '#api';
 import { pause } from '#base';
-import { directorType, ownKindParser, type ClusterConnection } from '#cluster';
+import { directorType, parserOf, type ClusterConnection } from '#cluster';
 import { isKubeError, systemTimers, type KubeObject } from '#kube';
 import type { CommandIo } from '../command.ts';
 import type { DrainProgress } from '#cluster-overview';
@@ -65,7 +65,7 @@ export async function readDirectorDrain(options: DirectorDrain): Promise<DrainPr
 }
 
 function drainStateOf(object: KubeObject, { name, generation }: DirectorDrain): DrainProgress {
-  if (ownKindParser('Director')(object).spec.maintenance?.drain !== true)
+  if (parserOf('Director')(object).spec.maintenance?.drain !== true)
     return { kind: 'failed', message: `Another user ended the drain of Director ${name}.` };
   const { conditions } = readDirectorStatus({
     status: object['status'] as Readonly<Record<string, unknown>>,

@@ -5,7 +5,7 @@ import {
   directorType,
   nodeType,
   parseNode,
-  ownKindParser,
+  parserOf,
   type ClusterConnection,
 } from '#cluster';
 import { isKubeError, type KubeObject } from '#kube';
@@ -72,7 +72,7 @@ export async function describeServedNodeAddresses(
   name: string,
 ): Promise<string> {
   const pools = (await client.listPage(addressPoolType, {}, {})).items as readonly KubeObject[];
-  const listed = listNodePoolAddresses(pools.map((pool) => ownKindParser('AddressPool')(pool)));
+  const listed = listNodePoolAddresses(pools.map((pool) => parserOf('AddressPool')(pool)));
   const { addresses } = parseNode(await client.get(nodeType, { name }, {}));
   const servedAddresses = addresses.filter((ip) => listed.includes(ip)).join(' and ');
   return (

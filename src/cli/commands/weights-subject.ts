@@ -1,6 +1,6 @@
 import type { RealServerResource, VirtualServiceResource } from '#api';
 import { formatErrorForUser, objectKey, type ObjectName } from '#base';
-import { ownKindParser, realServerType, virtualServiceType } from '#cluster';
+import { parserOf, realServerType, virtualServiceType } from '#cluster';
 import { isKubeError, leaseType, type KubeClient, type KubeObject } from '#kube';
 import { findControllerNamespace } from '#cluster-overview';
 import { virtualServiceNameOf } from '#controller';
@@ -19,10 +19,10 @@ export async function readWeightsSubject(
 ): Promise<WeightsSubject> {
   const { namespace } = subject;
   const name = await findVirtualService(client, subject);
-  const virtualService = ownKindParser('VirtualService')(
+  const virtualService = parserOf('VirtualService')(
     await client.get(virtualServiceType, { namespace, name }),
   );
-  const parse = ownKindParser('RealServer');
+  const parse = parserOf('RealServer');
   const realServers: RealServerResource[] = [];
   let continueToken: string | undefined;
   do {
@@ -45,7 +45,7 @@ async function findVirtualService(
 ): Promise<string> {
   if (kind === 'Gateway') return virtualServiceNameOf({ name });
   if (kind !== 'RealServer') return name;
-  const { spec } = ownKindParser('RealServer')(await client.get(realServerType, { namespace, name }));
+  const { spec } = parserOf('RealServer')(await client.get(realServerType, { namespace, name }));
   return spec.virtualServiceRef?.name ?? name;
 }
 

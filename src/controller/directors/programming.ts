@@ -16,7 +16,8 @@ export interface Programming {
   readonly verdict: ProgrammingState;
   /**
    * The nodes that should run a director but have no working one, whether or not they keep the service from counting as
-   * programmed. @default none
+   * programmed.
+   * @default none
    */
   readonly absent?: readonly AbsentDirector[];
   /** The directors that lack its current version because they cannot apply changes. @default none */

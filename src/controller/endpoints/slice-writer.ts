@@ -1,6 +1,6 @@
 import { apiVersion, type RealServerSliceSpec } from '#api';
 import { objectKey, type Logger } from '#base';
-import { ownKindParser, realServerSliceType, realServerType } from '#cluster';
+import { parserOf, realServerSliceType, realServerType } from '#cluster';
 import { isKubeError, type KubeClient, type KubeObject } from '#kube';
 import type { SliceView } from './slice-view.ts';
 import {
@@ -148,4 +148,4 @@ export class SliceWriter {
   }
 }
 
-const parseSlice = ownKindParser('RealServerSlice');
+const parseSlice = parserOf('RealServerSlice');

@@ -1,6 +1,6 @@
 import { apiVersion, type ControllerRef, type RealServerSpec, type VirtualServiceSpec } from '#api';
 import { formatCidr, isEqualJson, objectKey, parseObjectKey, type ObjectKey, type Problem } from '#base';
-import { fieldsOf, isOwnerOfType, listOf, ownKindParser, virtualServiceType } from '#cluster';
+import { fieldsOf, isOwnerOfType, listOf, parserOf, virtualServiceType } from '#cluster';
 import {
   apiVersionOf,
   isKubeError,
@@ -273,7 +273,7 @@ function idOf({ namespace }: Owner, { type, name }: DesiredObject): string {
 
 /** Returns undefined if the object cannot be parsed. */
 function parseSpec(type: ResourceType, object: KubeObject): unknown {
-  const parse = type === virtualServiceType ? ownKindParser('VirtualService') : ownKindParser('RealServer');
+  const parse = type === virtualServiceType ? parserOf('VirtualService') : parserOf('RealServer');
   try {
     return parse(object).spec;
   } catch {

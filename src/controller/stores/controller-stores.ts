@@ -40,7 +40,7 @@ import {
   parseNamespace,
   parseNode,
   parseReferenceGrant,
-  ownKindParser,
+  parserOf,
   parseService,
   parseServiceCidr,
   parseServicePorts,
@@ -128,31 +128,28 @@ export function watchControllerKinds(
   const kinds = {
     virtualServices: watchKind({
       ...baseOptions(virtualServiceType),
-      parse: unreadable.virtualServices.wrapParser(ownKindParser('VirtualService')),
+      parse: unreadable.virtualServices.wrapParser(parserOf('VirtualService')),
       // For a VirtualService that was never parsed, the store gets a stand-in that keeps its addresses.
       substitute: substituteVirtualService,
     }),
     realServers: watchKind({
       ...baseOptions(realServerType),
-      parse: unreadable.realServers.wrapParser(ownKindParser('RealServer')),
+      parse: unreadable.realServers.wrapParser(parserOf('RealServer')),
       indexes: realServerIndexes,
     }),
     realServerSlices: watchKind({
       ...baseOptions(realServerSliceType),
-      parse: ownKindParser('RealServerSlice'),
+      parse: parserOf('RealServerSlice'),
       indexes: realServerSliceIndexes,
     }),
     addressPools: watchKind({
       ...baseOptions(addressPoolType),
-      parse: unreadable.addressPools.wrapParser(ownKindParser('AddressPool')),
+      parse: unreadable.addressPools.wrapParser(parserOf('AddressPool')),
     }),
-    virtualAddresses: watchKind({
-      ...baseOptions(virtualAddressType),
-      parse: ownKindParser('VirtualAddress'),
-    }),
+    virtualAddresses: watchKind({ ...baseOptions(virtualAddressType), parse: parserOf('VirtualAddress') }),
     directors: watchKind({
       ...baseOptions(directorType),
-      parse: ownKindParser('Director'),
+      parse: parserOf('Director'),
       indexes: directorIndexes,
     }),
     ...(directorNamespace !== undefined && {
@@ -185,13 +182,10 @@ export function watchControllerKinds(
       ...apiServerSliceSelector,
       parse: parseApiServerSlice,
     }),
-    balancingPolicies: watchKind({
-      ...baseOptions(balancingPolicyType),
-      parse: ownKindParser('BalancingPolicy'),
-    }),
+    balancingPolicies: watchKind({ ...baseOptions(balancingPolicyType), parse: parserOf('BalancingPolicy') }),
     // With `mayBeDenied`, a kind also counts as absent if RBAC denies reading it, as the role of an earlier release
     // may.
-    bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: ownKindParser('BGPPeer') }),
+    bgpPeers: watchKind({ ...optional(bgpPeerType), mayBeDenied: true, parse: parserOf('BGPPeer') }),
     gatewayClasses: watchKind({ ...optional(gatewayClassType), parse: parseGatewayClass }),
     gateways: watchKind({
       ...optional(gatewayType),

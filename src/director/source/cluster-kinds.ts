@@ -17,7 +17,7 @@ import {
   parseApiServerSlice,
   parseNamespace,
   parseNode,
-  ownKindParser,
+  parserOf,
   parseServiceCidr,
   realServerSliceType,
   realServerType,
@@ -98,7 +98,7 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
       substitute: ({ metadata }) => savedObjects.find((last) => last.metadata.uid === metadata.uid),
     });
   const { resources } = lastGood;
-  const parseVirtualService = ownKindParser('VirtualService');
+  const parseVirtualService = parserOf('VirtualService');
   return {
     virtualServices: watchCustomResource(
       virtualServiceType,
@@ -108,16 +108,16 @@ export function watchClusterKinds(options: ClusterKindsOptions): ClusterKinds {
       },
       resources.virtualServices,
     ),
-    realServers: watchCustomResource(realServerType, ownKindParser('RealServer'), resources.realServers),
+    realServers: watchCustomResource(realServerType, parserOf('RealServer'), resources.realServers),
     realServerSlices: watchCustomResource(
       realServerSliceType,
-      ownKindParser('RealServerSlice'),
+      parserOf('RealServerSlice'),
       resources.realServerSlices,
     ),
-    addressPools: watchCustomResource(addressPoolType, ownKindParser('AddressPool'), resources.addressPools),
-    bgpPeers: watchCustomResource(bgpPeerType, ownKindParser('BGPPeer'), resources.bgpPeers),
+    addressPools: watchCustomResource(addressPoolType, parserOf('AddressPool'), resources.addressPools),
+    bgpPeers: watchCustomResource(bgpPeerType, parserOf('BGPPeer'), resources.bgpPeers),
     virtualAddresses: watch<VirtualAddressResource>(virtualAddressType, (object) =>
-      withoutServedFlag(dropUnusedFields(ownKindParser('VirtualAddress')(object))),
+      withoutServedFlag(dropUnusedFields(parserOf('VirtualAddress')(object))),
     ),
     namespaces: watch(namespaceType, parseNamespace),
     nodes: watch(nodeType, parseNode),

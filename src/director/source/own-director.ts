@@ -3,7 +3,7 @@ import { isEqualJson, type Logger } from '#base';
 import {
   fieldsOf,
   directorType,
-  ownKindParser,
+  parserOf,
   watchKind,
   type ClusterConnection,
   type WatchedKind,
@@ -60,7 +60,7 @@ export function watchOwnDirector(options: WatchOwnDirectorOptions): WatchedKind<
   return kind;
 }
 
-const parse = ownKindParser('Director');
+const parse = parserOf('Director');
 
 /**
  * Reads the spec. A spec that cannot be read comes from a later release, and the last readable one stays in force. The

@@ -11,8 +11,8 @@ export function reportUnreachableVips(
   { links, addresses, uplinkHistory: { uplinks } }: HostState,
   caches: Caches,
 ): readonly Rejection[] {
-  // `vipsWithoutHolder` are the VIPs that another director should hold, but for which no host replies. `vipsWithoutEligibleDirector` are those that
-  // no director may hold.
+  // `vipsWithoutHolder` are the VIPs that another director should hold, but for which no host replies. `vipsWithoutEligibleDirector` are
+  // those that no director may hold.
   const { vipsWithoutHolder = [], vipsWithoutEligibleDirector = [] } = failover ?? {};
   const fault = { severity: 'error', reason: 'AddressNotHeld' } as const;
   // The first two lists have the VIPs of L2 pools without an uplink, and those that may belong on an interface that has

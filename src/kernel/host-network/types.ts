@@ -198,7 +198,8 @@ export interface PacketRules {
   readonly syncSources?: readonly IpAddress[] | undefined;
   /**
    * The VIPs that SNAT uses as the source address of their own TCP connections in `sourceNat`, so that another director
-   * can continue them. @default none
+   * can continue them.
+   * @default none
    */
   readonly sourceVips?: readonly IpAddress[];
   /** The control ports of `ip_vs_ftp`. Their VIPs admit its data connections. @default none */

@@ -121,7 +121,7 @@ export {
   type PodResources,
 } from './core/pod-resources.ts';
 export { parseQuantity } from './core/quantity.ts';
-export { ownKindParser, type ResourceOf } from './own-kinds.ts';
+export { parserOf, type ResourceOf } from './own-kinds.ts';
 export { fieldsOf, listOf, textOf } from './read-fields.ts';
 export {
   mayRefer,

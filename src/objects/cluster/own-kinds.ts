@@ -9,9 +9,7 @@ export type ResourceOf<Kind extends ResourceKind> = Extract<Resource, { readonly
  * add defaults to every object, which must not make them all malformed for a director that is a version behind. An
  * error that it throws marks only that one object as malformed.
  */
-export function ownKindParser<Kind extends ResourceKind>(
-  kind: Kind,
-): (object: KubeObject) => ResourceOf<Kind> {
+export function parserOf<Kind extends ResourceKind>(kind: Kind): (object: KubeObject) => ResourceOf<Kind> {
   return (object) => {
     const parsed = parseResource(object, { unknownFields: 'ignore' });
     if (!parsed.ok) {

@@ -3,7 +3,7 @@
  * gets the next resource version, as from an API server; statuses are stored when the test says so.
  */
 import { parseResource, readVirtualServiceStatus, type ResourceKind, type VirtualAddressSpec } from '#api';
-import { directorLabel, ownKindParser, type NodeRecord, type ResourceOf } from '#cluster';
+import { directorLabel, parserOf, type NodeRecord, type ResourceOf } from '#cluster';
 import { compareText, formatTime, isEqualJson, type IpAddress } from '#base';
 import { recordAddressChanges } from '../../../src/controller/status/address-events.ts';
 import { addressPoolStatus } from '../../../src/controller/status/address-pool-status.ts';
@@ -267,7 +267,7 @@ export class History {
       writes++;
     }
     for (const [name, decision] of decisions.addressPools) {
-      const stored = ownKindParser('AddressPool')(this.#raw('AddressPool', name)).status;
+      const stored = parserOf('AddressPool')(this.#raw('AddressPool', name)).status;
       const conditions = (stored?.['conditions'] ?? []) as never;
       if (isWritten(`AddressPool ${name}`))
         writes += this.#writeStatus('AddressPool', name, addressPoolStatus(decision, { conditions }, now));
@@ -277,9 +277,7 @@ export class History {
       const isStored = ({ ip }: { readonly ip: IpAddress }) =>
         isEqualJson(this.#records.get(ip), decisions.state.allocations.addresses[ip]);
       if (decision.assignment?.addresses.every(isStored) === false) continue;
-      const stored = readVirtualServiceStatus(
-        ownKindParser('VirtualService')(this.#raw('VirtualService', key)),
-      );
+      const stored = readVirtualServiceStatus(parserOf('VirtualService')(this.#raw('VirtualService', key)));
       if (isWritten(`VirtualService ${key}`))
         writes += this.#writeStatus('VirtualService', key, virtualServiceStatus(decision, stored, now));
     }
@@ -342,7 +340,7 @@ export class History {
   /** The status as it is stored. */
   status(name: string, namespace = 'shop') {
     return readVirtualServiceStatus(
-      ownKindParser('VirtualService')(this.#raw('VirtualService', `${namespace}/${name}`)),
+      parserOf('VirtualService')(this.#raw('VirtualService', `${namespace}/${name}`)),
     );
   }
 

@@ -8,7 +8,7 @@ import {
   parseEndpointSlice,
   nodeType,
   parseNode,
-  ownKindParser,
+  parserOf,
   parseServicePorts,
   podIndexes,
   podParser,
@@ -102,7 +102,7 @@ export async function openRig(
     realServers: watchKind({
       connection,
       type: realServerType,
-      parse: ownKindParser('RealServer'),
+      parse: parserOf('RealServer'),
       indexes: realServerIndexes,
       logger,
       namespace,
@@ -110,7 +110,7 @@ export async function openRig(
     realServerSlices: watchKind({
       connection,
       type: realServerSliceType,
-      parse: ownKindParser('RealServerSlice'),
+      parse: parserOf('RealServerSlice'),
       indexes: realServerSliceIndexes,
       logger,
       namespace,
@@ -127,7 +127,7 @@ export async function openRig(
     virtualServices: watchKind({
       connection,
       type: virtualServiceType,
-      parse: ownKindParser('VirtualService'),
+      parse: parserOf('VirtualService'),
       logger,
       namespace,
     }),

@@ -164,7 +164,7 @@ export interface WriterHints {
 
 /** Names the program that probably changes the entries, and the remedy; undefined if the hints point to none. */
 export function describeLikelyWriter({ interfaces, processes }: WriterHints): string | undefined {
-  const suspects: readonly (readonly [isThere: boolean, writer: string])[] = [
+  const suspects: readonly (readonly [isPresent: boolean, writer: string])[] = [
     [
       interfaces.includes('kube-ipvs0'),
       'kube-proxy in ipvs mode (interface kube-ipvs0); run it in nftables or iptables mode on directors, or list the pools in its ipvs.excludeCIDRs',

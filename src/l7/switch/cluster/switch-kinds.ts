@@ -31,7 +31,7 @@ import {
   parseNamespace,
   parseNode,
   parseReferenceGrant,
-  ownKindParser,
+  parserOf,
   parseServiceCidr,
   parseServicePorts,
   parseSwitchService,
@@ -146,10 +146,10 @@ export function watchSwitchKinds(
       parse: parseApiServerSlice,
     }),
     namespaces: watchKind({ ...watchOptions(namespaceType), parse: parseNamespace }),
-    addressPools: watchKind({ ...watchOptions(addressPoolType), parse: ownKindParser('AddressPool') }),
+    addressPools: watchKind({ ...watchOptions(addressPoolType), parse: parserOf('AddressPool') }),
     balancingPolicies: watchKind({
       ...watchOptions(balancingPolicyType),
-      parse: ownKindParser('BalancingPolicy'),
+      parse: parserOf('BalancingPolicy'),
     }),
     /** The Services through which the controller assigns each Gateway its ports on the L7 switches. */
     switchServices: watchKind({

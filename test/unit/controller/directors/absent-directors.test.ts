@@ -5,7 +5,7 @@ import {
   directorLabel,
   parseDirectorPod,
   parseNode,
-  ownKindParser,
+  parserOf,
   type DirectorPodRecord,
   type NodeRecord,
 } from '#cluster';
@@ -81,7 +81,7 @@ class Node {
     const apiVersion = 'networking.lvs-operator.io/v1alpha1';
     this.#put(
       this.stores.directors,
-      ownKindParser('Director')({ apiVersion, kind: 'Director', metadata, spec, status }),
+      parserOf('Director')({ apiVersion, kind: 'Director', metadata, spec, status }),
     );
   }
 

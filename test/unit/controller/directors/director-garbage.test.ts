@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ownKindParser, type NodeRecord, type ResourceOf } from '#cluster';
+import { parserOf, type NodeRecord, type ResourceOf } from '#cluster';
 import { DirectorGarbageCollector } from '../../../../src/controller/directors/director-garbage.ts';
 import { KubeClient, Store } from '#kube';
 import { FakeTime } from '../../lib/kube/fake-time.ts';
 import { MemoryTransport, refusal } from '../../lib/kube/memory-transport.ts';
 
-const director = ownKindParser('Director')({
+const director = parserOf('Director')({
   apiVersion: 'networking.lvs-operator.io/v1alpha1',
   kind: 'Director',
   metadata: { name: 'a', uid: 'uid-a', resourceVersion: '5' },

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { directorLabel, ownKindParser, type NodeRecord } from '#cluster';
+import { directorLabel, parserOf, type NodeRecord } from '#cluster';
 import {
   compareVersions,
   describeDirectors,
@@ -9,7 +9,7 @@ import {
 import { DirectorFleet } from '../../../../src/controller/directors/programming.ts';
 
 function director(name: string, status: Record<string, unknown>) {
-  return ownKindParser('Director')({
+  return parserOf('Director')({
     apiVersion: 'networking.lvs-operator.io/v1alpha1',
     kind: 'Director',
     metadata: { name, uid: `uid-${name}`, resourceVersion: '5' },

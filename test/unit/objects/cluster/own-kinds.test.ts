@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { ownKindParser } from '#cluster';
+import { parserOf } from '#cluster';
 
 it('names the place of a mistake once', () => {
   const object = {
@@ -9,7 +9,7 @@ it('names the place of a mistake once', () => {
     metadata: { name: 'web', namespace: 'default' },
     spec: { ports: [] },
   };
-  assert.throws(() => ownKindParser('VirtualService')(object), {
+  assert.throws(() => parserOf('VirtualService')(object), {
     message: 'spec.ports must have 1 to 1024 entries, not 0',
   });
 });

@@ -8,7 +8,7 @@ import {
   parseApiServerSlice,
   parseNamespace,
   parseNode,
-  ownKindParser,
+  parserOf,
   parseServiceCidr,
 } from '#cluster';
 
@@ -147,7 +147,7 @@ describe('other records', () => {
 
 describe('objects of ours', () => {
   const head = { apiVersion: 'networking.lvs-operator.io/v1alpha1', kind: 'VirtualService' };
-  const parse = ownKindParser('VirtualService');
+  const parse = parserOf('VirtualService');
 
   it('are read by the rules for files', () => {
     const resource = parse({ ...head, metadata, spec: { ports: [{ port: 80 }] } });

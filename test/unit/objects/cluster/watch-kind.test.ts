@@ -11,7 +11,7 @@ import {
   nodeType,
   parseApiServerSlice,
   parseNode,
-  ownKindParser,
+  parserOf,
   serviceCidrType,
   virtualServiceType,
   watchKind,
@@ -154,7 +154,7 @@ describe('a kind that is watched', () => {
     const services = watchKind({
       connection,
       type: virtualServiceType,
-      parse: ownKindParser('VirtualService'),
+      parse: parserOf('VirtualService'),
       logger,
     });
     services.start();
