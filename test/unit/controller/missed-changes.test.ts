@@ -91,6 +91,7 @@ it('a resync writes nothing in an idle cluster, and repairs and counts what each
   await service(80);
   await rig.virtualService('web');
   await rig.realServer('web', 'web');
+  await rig.virtualService('alone');
   await rig.gateway('edge', [tcp]);
   for (const quietMs of [4000, 16_000, 20_000]) {
     await rig.director('a');
@@ -105,6 +106,9 @@ it('a resync writes nothing in an idle cluster, and repairs and counts what each
   isDeaf = true;
   await service(81);
   await rig.virtualService('web', { ports: [{ port: 81 }] });
+  // A repaired RealServer or address record also wakes its VirtualService, whose write then does not count. This edit
+  // touches neither.
+  await rig.virtualService('alone', { scheduler: 'rr' });
   await rig.pod('web', '10.8.1.1', { app: 'web' });
   await rig.gateway('edge', [{ ...tcp, port: 81 }]);
   // Each step from a Service to its status now takes at least one resync.
@@ -117,7 +121,7 @@ it('a resync writes nothing in an idle cluster, and repairs and counts what each
   const counted = resyncWrites.splice(0).join('\n');
   for (const path of [
     'virtualservices/lb',
-    'virtualservices/web/status',
+    'virtualservices/alone/status',
     'realserverslices',
     'gateways/edge/status',
   ])
