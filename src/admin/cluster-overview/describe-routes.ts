@@ -197,6 +197,7 @@ export function stateOfConditions(conditions: readonly Condition[]): ExplainedSt
     (a, b) => Number(a.type === 'Programmed') - Number(b.type === 'Programmed'),
   );
   if (first === undefined) {
+    // An HTTPS listener that waits for the first Ingress with a certificate has no fault, but is worth a mention.
     const { reason = 'Accepted', message = '' } =
       conditions.find((condition) => condition.reason === 'NoIngressWithTLS') ?? {};
     return { state: 'Ready', reason, message };

@@ -155,8 +155,8 @@ function narrowToService(overview: Overview, service: ServiceOverview): Overview
   const pools = new Set(service.addresses.map(({ pool }) => pool));
   const file = service.location?.replace(/(:\d+)+$/, ':');
   // A problem that belongs to no service may still be the cause. If this service is not Ready, all such problems are
-  // shown. Otherwise only those are shown that concern a director, the whole system, or the service's L7 switch or
-  // file.
+  // shown. Otherwise only those are shown that concern a director, the whole system, or the service's file. With
+  // L7 listeners, so are those of the L7 switch and of other objects in its namespace.
   const mayConcern = ({ service: owner, object, location }: ReportedProblem): boolean =>
     owner === undefined &&
     (service.state !== 'Ready' ||
@@ -194,7 +194,7 @@ function narrowToDirector(overview: Overview, director: DirectorOverview): Overv
   };
 }
 
-/** Lists the routes, the Ingresses and, if they were asked for, the ListenerSets. */
+/** Lists the routes, Ingresses and ListenerSets of an overview. It has ListenerSets only while one is inspected. */
 export function listGatewayAttachments({ services, listenerSets = [] }: Overview): readonly ObjectRef[] {
   const all = [...listenerSets, ...services.flatMap(({ routes = [] }) => routes)].map(({ object }) => object);
   return [...new Map(all.map((object) => [formatObjectRef(object), object])).values()];

@@ -36,7 +36,7 @@ export function readPools(namespace: string, { addressPools, namespaces }: Track
  * Whether a Service or Gateway has or will get the address of a node. It tries the sources of an address in the same
  * order as `chooseFirstAddresses`.
  * @param named the addresses in its spec or in our annotation
- * @param known its present addresses, or those before a backup
+ * @param known its present addresses, or those that it had before it was restored from a backup of the cluster
  */
 export function getsNodeAddress(
   owner: ServiceRecord | GatewayRecord,

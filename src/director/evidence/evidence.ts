@@ -45,6 +45,7 @@ export interface ServiceFault {
 
 /**
  * How a director knows that a VirtualService has served: from sampled client traffic, or from a probe through the VIP.
+ * The status shows `None` for one that is not proven yet.
  */
 export type Proof = 'Traffic' | 'Probe' | 'None';
 
@@ -53,9 +54,9 @@ export type Proof = 'Traffic' | 'Probe' | 'None';
  */
 export interface Evidence {
   readonly servers: readonly ServerFault[];
-  /** The real servers at their `upperThreshold`, by `formatEntry`. */
+  /** The real servers at their `upperThreshold`, each as the keys of its IPVS service and of itself. */
   readonly fullServers: readonly string[];
-  /** By `formatObjectRef`, outages first. */
+  /** By `formatObjectRef`, the most severe first. */
   readonly services: ReadonlyMap<string, ServiceFault>;
   /** By `formatObjectRef`. A VirtualService without an entry is not proven yet. */
   readonly proofs: ReadonlyMap<string, Proof>;

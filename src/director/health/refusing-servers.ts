@@ -3,8 +3,8 @@
  * the client repeats its SYN after a second. IPVS then schedules the SYN anew, provided that the server has weight 0
  * and `expire_nodest_conn` is 1.
  *
- * A server is taken out, which means set to weight 0, only if it refuses the director's own connection and another
- * server of its service accepts one. A reset alone proves nothing, because anybody can cause or forge it.
+ * A server is taken out, which means set to weight 0, only if it refuses the director's own connection, and another
+ * server of its service accepts one or is already out. A reset alone proves nothing, because anybody can cause or forge it.
  */
 import { splitIntoChunks, isLvsError, type Caches, type IpAddress, type Timers } from '#base';
 import type { Target } from '#health/pure';

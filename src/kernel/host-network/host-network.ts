@@ -54,8 +54,8 @@ export interface HostNetworkOptions {
 }
 
 /**
- * The director's interface to its host: addresses, announcements, iptables rules and sysctls. Calls are synchronous and
- * act in the network namespace of the calling thread. Announcements continue on timers until `close`.
+ * The director's interface to its host: addresses, announcements, iptables rules and sysctls. Calls act in the network
+ * namespace of the calling thread, and are synchronous unless they return a promise. Announcements continue on timers until `close`.
  */
 export interface HostNetwork {
   readonly routes: Pick<
@@ -64,7 +64,8 @@ export interface HostNetwork {
   >;
   /**
    * What the rules of other programs do. Our own rules are read and written by the methods below, because routing and
-   * nftables must follow them.
+   * nftables must follow them. `needsTrackedSync` means that a firewall may deny the directors' connection sync unless
+   * conntrack tracks it.
    */
   readonly netfilter: Pick<
     Netfilter,
@@ -193,7 +194,7 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
   let resetQueue = options.queuesResets === true ? ResetQueue.open(libc) : undefined;
   const netfilter = openNetfilter(options, { probe, nftables }, resetQueue !== undefined);
   const announcer = new Announcer({ libc, ...(options.startTimer && { startTimer: options.startTimer }) });
-  const claims = new AddressOwnerListener(libc);
+  const ownerListener = new AddressOwnerListener(libc);
   const sysctls = new SysctlFolder(options.sysctlRoot);
   const conntrack = new ConntrackTable(socket);
   const ringSets = new RingSets(socket);
@@ -229,10 +230,10 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
     ringTable,
     probeDuplicates: (bindings) => announcer.probe(bindings, routes.listLinks()),
     receiveAddressAnnouncements: (isOwnIp) => {
-      const wantedAddresses = claims.read(isOwnIp);
-      return wantedAddresses.size === 0
-        ? wantedAddresses
-        : withoutOwnAnnouncements(wantedAddresses, routes.listLinks());
+      const announcements = ownerListener.read(isOwnIp);
+      return announcements.size === 0
+        ? announcements
+        : withoutOwnAnnouncements(announcements, routes.listLinks());
     },
     routes,
     netfilter,
@@ -273,7 +274,7 @@ export function openHostNetwork(options: HostNetworkOptions = {}): HostNetwork {
     close: () => {
       resetQueue?.close();
       announcer.close();
-      claims.close();
+      ownerListener.close();
       routes.close();
       probe.close();
       conntrack.close();
@@ -293,8 +294,8 @@ interface RuleWriters {
 /**
  * Corrects the state rules that were read from firewalls. Their effect depends on whether conntrack picks up
  * connections in the middle (`nf_conntrack_tcp_loose`).
- * - `AdmitsOnlyNew` is kept only if conntrack picks them up and has zones. Otherwise we cannot work with such a
- *   firewall.
+ * - `AdmitsOnlyNew` means a firewall that admits new connections and no untracked packets. It is removed unless conntrack
+ *   picks connections up and has zones, because the rules that we add for such a firewall need both.
  * - `DropsUnknown` is added if conntrack does not pick them up and a firewall drops INVALID packets. That firewall then
  *   drops every connection that began on another host.
  */
@@ -340,6 +341,7 @@ function makePacketRuleMethods(
       backend: netfilter.backend,
       hidesInvalid,
       keepsClientAddresses: hasEnabledConntrack && hidesInvalid && !nativeFirewalls.needsTrackedResponses,
+      // These three say where foreign iptables rules come before ours: those of a pod network, in `nat` and in `mangle`.
       isBehindPodNetwork: netfilter.isBehindPodNetwork,
       leadingNatChains: netfilter.leadingNatChains,
       acceptsInMangle: netfilter.acceptsInMangle,

@@ -4,8 +4,8 @@ import type { Clock } from '#base';
 const toleranceMs = 3000;
 
 /**
- * The API server's wall-clock time, which is the same for every process that writes to the cluster. Until the first
- * response, it is this host's time. The host's clock may be hours off or may be stepped; only its monotonic clock
+ * The API server's wall-clock time, which is the same for every process that writes to the cluster. It is this host's
+ * time until a response shows that the two differ. The host's clock may be hours off or may be stepped; only its monotonic clock
  * matters then.
  */
 export class ServerClock implements Clock {

@@ -79,7 +79,7 @@ export function recordAccepted(
       const lastHolder = record?.holders.find(
         (holder) => holder.namespace === namespace && holder.name === name,
       );
-      // A holder stores the pool that its spec names only if that differs from the pool of the record.
+      // If the spec names another pool than the record, the holder stores it. Otherwise it keeps what it has stored.
       const isRecordPool =
         namedPool === undefined || namedPool === (record === undefined ? pool : record.pool);
       const holderPool = isRecordPool ? lastHolder?.pool : namedPool;
@@ -90,8 +90,8 @@ export function recordAccepted(
         isSamePorts(lastHolder.ports, resource)
       )
         continue;
-      // `since` is the time of the allocation. `served` is set if a director has served the address, or its Service had
-      // or asked for it. Both survive an edit.
+      // `since` is the time of the allocation. `served` means that clients may know the address: a director has served
+      // it, or the Kubernetes Service behind this VirtualService already had it or asked for it. Both survive an edit.
       const { since, served } = lastHolder ?? {};
       const holder = {
         namespace,

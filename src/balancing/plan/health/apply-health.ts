@@ -197,7 +197,7 @@ function countServiceFailures(
   const hosts: string[] = [];
   for (const [serverKey, { entry, isUp, isCutOff, checkState: last }] of servers) {
     // A server that has fallen silent during the present isolation (`isCutOff`) still counts after it is marked down. A
-    // service that routes its traffic past failed servers (`hasBypass`) never counts.
+    // service for transparent caches never counts if its traffic is simply routed without them (`hasBypass`).
     if (!(isUp || isCutOff) || last === undefined || service.policy.hasBypass) continue;
     const checkState = view.stateOf(entry);
     const server = service.realServers.get(serverKey);
