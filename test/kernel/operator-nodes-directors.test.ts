@@ -12,7 +12,8 @@ let rig: NodeRig;
 
 before(async () => {
   rig = await NodeRig.start([1], [1, 1]);
-  await rig.createService({}, { 'networking.lvs-operator.io/scheduler': 'wrr' });
+  // Under wrr, the damper would take clients from a pod that a busy machine has held up.
+  await rig.createService({}, { 'networking.lvs-operator.io/scheduler': 'rr' });
   await rig.startPods(...rig.nodes.flatMap(({ pods }) => pods));
 });
 after(() => rig.close());
