@@ -80,6 +80,13 @@ for (const generate of [generateOverlaps, generateHosts])
         if (isProtected(v040) || (isProtected(v030) && wasMeant && !isRedirected))
           assert.ok(!isOpen(today), `opens ${line}`);
         if (today === v040 || (oddPaths.includes(path) && !isProtected(v040))) continue;
+        // Both releases closed an Ingress with a denylist, and so left out its `app-root`, which nginx applies.
+        const { annotations = {} } = own.find(({ metadata }) => metadata.name === today)?.metadata ?? {};
+        if (
+          path === '/' &&
+          ['app-root', 'denylist'].every((name) => Object.keys(annotations).join().includes(name))
+        )
+          continue;
         const wasClosed = all[0].events.some(
           ({ object, reason }) => object.name === v030 && reason.endsWith('Closed'),
         );
