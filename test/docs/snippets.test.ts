@@ -87,8 +87,8 @@ for (const page of manualPages) {
       }
     });
 
-    // The upgrade page names what is gone, too.
-    if (page === 'docs/upgrade.md') return;
+    // The upgrade pages name what is gone, too.
+    if (page.startsWith('docs/upgrade')) return;
     it('names commands, alerts, metrics and chart values that exist', () => {
       const prose = readPage(page).replaceAll(/```[^]*?```/g, '');
       for (const [, span = ''] of prose.matchAll(/`([^`]+)`/g)) checkName(span.replaceAll(/\s+/g, ' '));

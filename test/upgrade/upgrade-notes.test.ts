@@ -133,9 +133,10 @@ const read = (pattern: string): string =>
     .join('\n');
 
 it('each note about 0.2.0 or a later release is listed here', () => {
-  const [, section = ''] =
-    /^## Steps for your version$([^]*)^### From 0\.1\.0$/m.exec(read('../../docs/upgrade.md')) ?? [];
-  const leads = section
+  const steps = /^## Steps for your version$([^]*?)^(?:## |### From 0\.1\.0$)/gm;
+  const leads = [...read('../../docs/upgrade*.md').matchAll(steps)]
+    .map(([, section]) => section)
+    .join('')
     .split(/^- /m)
     .slice(1)
     .map((note) => (note.split('**')[1] ?? note).replaceAll(/\s+/g, ' '));
