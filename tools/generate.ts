@@ -5,6 +5,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import path from 'node:path';
 import { renderApiReference } from './generate-api-reference.ts';
+import { renderChainTables } from './generate-chain-tables.ts';
 import { renderChartDefinitions, renderDeployment } from './generate-chart.ts';
 import { renderChartDefaults, renderChartValues } from './generate-chart-values.ts';
 import { renderCustomResourceDefinitions } from './generate-crds.ts';
@@ -17,7 +18,6 @@ import { renderReasonsReference } from './generate-reasons-reference.ts';
 import { renderSchemas, renderValuesSchema } from './generate-schemas.ts';
 import { renderVersionedFiles } from './generate-version.ts';
 import type { GeneratedFile } from './generated-file.ts';
-import { renderPacketPath } from './generate-packet-path.ts';
 
 const root = path.resolve(import.meta.dirname, '..');
 
@@ -33,7 +33,7 @@ export function computeGeneratedFiles(): GeneratedFile[] {
     { path: 'docs/reference/metrics.md', content: renderMetricsReference() },
     { path: 'docs/reference/api.md', content: renderApiReference() },
     { path: 'docs/reference/reasons.md', content: renderReasonsReference() },
-    renderPacketPath(),
+    ...renderChainTables(),
     renderExitTable(),
     ...definitions,
     ...renderChartDefinitions(definitions),

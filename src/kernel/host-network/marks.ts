@@ -98,23 +98,31 @@ export function formatMark(mark: number): string {
 export const markPurposes: readonly (readonly [marks: string, purpose: string, feature: string])[] = [
   [serviceMarks, 'Selects an IPVS service.', '`portGrouping: Together`, and probes through a VIP'],
   [formatMark(vrrpRelayMarks.onward), 'Routes the packet to the next director.', 'SNAT with VRRP failover'],
-  [formatMark(vrrpRelayMarks.here), 'Routes it to IPVS, although this host lacks the VIP.', 'the same'],
+  [
+    formatMark(vrrpRelayMarks.here),
+    'Routes the packet to IPVS, although this host lacks the VIP.',
+    'the same',
+  ],
   [formatMark(vrrpRelayMarks.lost), 'Resets a connection that no director knows.', 'the same'],
   [
     formatMark(sourceNatMarks.own),
     'Marks a connection whose source port this host chose.',
     '`synchronizeSourceNAT`',
   ],
-  [formatMark(sourceNatMarks.replica), 'Marks one whose port another director chose.', 'the same'],
+  [
+    formatMark(sourceNatMarks.replica),
+    'Marks a connection whose source port another director chose.',
+    'the same',
+  ],
   [formatMark(ownClientMark), "Routes a backup's own client to IPVS.", 'a real server on a director'],
   [formatMark(ringMarks.onward), 'Routes the packet to the next director.', 'routed VIPs with failover'],
-  [formatMark(ringMarks.unwrapped), "Notes that it has left the directors' tunnel.", 'the same'],
-  [formatMark(ringMarks.unclassified), 'Hands it from iptables to nftables.', 'the same'],
+  [formatMark(ringMarks.unwrapped), "Notes that the packet has left the directors' tunnel.", 'the same'],
+  [formatMark(ringMarks.unclassified), 'Hands the packet from iptables to nftables.', 'the same'],
   [
     `${formatMark(interceptMarks.first)}/${formatMark(interceptMarks.mask)}`,
     'Routes the packet to the IPVS service of its caches.',
     'transparent caches',
   ],
-  [formatMark(noCacheMark), 'Rejects it while no cache is up.', 'the same'],
+  [formatMark(noCacheMark), 'Rejects the packet while no cache is up.', 'the same'],
   [legacyMarkRange, 'Selects an IPVS service that has run since version 0.1.0.', 'an upgrade'],
 ];

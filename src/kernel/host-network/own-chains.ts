@@ -1,6 +1,6 @@
 /**
  * Our chains, in the order in which a request and then its reply meet them. The rules take their names from here, and
- * docs/reference/packet-path.md is generated from it. *Foreign* rules and tables are those of other programs. The *ring*
+ * The table in README.md is generated from it. *Foreign* rules and tables are those of other programs. The *ring*
  * is the relay between the directors of routed VIPs, which BGP announces.
  *
  * A rollback removes only the chains that the earlier release recognises. For a rollback to 0.6.0, a new iptables chain
@@ -58,11 +58,11 @@ export const iptablesChains = {
     feature: 'routed VIPs with failover',
   }),
   ringOpen: chain('raw', 'LVS-ENTER-2', 'LVS-ENTER-1', {
-    purpose: 'Records a new connection.',
+    purpose: 'Refreshes the record of an open connection.',
     feature: 'routed VIPs with failover',
   }),
   ringKnown: chain('raw', 'LVS-ENTER-3', 'LVS-ENTER-1', {
-    purpose: 'Refreshes or ends the record of a connection.',
+    purpose: 'Begins, refreshes or ends the record for any other packet that stays here.',
     feature: 'routed VIPs with failover',
   }),
   transitRequests: chain('raw', 'LVS-SNAT', 'PREROUTING', {
