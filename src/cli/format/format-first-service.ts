@@ -21,6 +21,12 @@ const forwardingLines: Readonly<Record<InitMethod, readonly string[]>> = {
   TUN: ['# Each server must have the VIP on its tunnel device.', 'forwarding: { method: TUN }'],
 };
 
+/** The kernel's default of 900 s is shorter than the first TCP keep-alive, and nothing tells either end. */
+const idleTimeoutLines: readonly string[] = [
+  '# By default, IPVS silently drops a connection that is idle for 15 minutes. To keep such connections, add this',
+  '# line to director.yaml and restart the director: timeouts: { tcpSeconds: 8000 }',
+];
+
 export function formatManifests(service: InitialService): string {
   const { name, vip, protocol, servers, method, directors } = service;
   const list = (texts: readonly string[]): string => `[${[...new Set(texts)].map(quote).join(', ')}]`;
@@ -37,6 +43,7 @@ export function formatManifests(service: InitialService): string {
       `ports: [{ port: ${vip.port}, protocol: ${protocol} }]`,
       '# The servers take turns. For long-lived connections, as of databases, WebSockets or MQTT, write: wlc',
       'scheduler: wrr',
+      ...(protocol === 'TCP' ? idleTimeoutLines : []),
       ...forwardingLines[method],
       ...formatCheck(service),
     ]),
