@@ -95,6 +95,16 @@ it('a full disk ends no switch: it says so, starts HAProxy with the old routes, 
   await until('it leads to the second', () => leadsTo('second'));
 });
 
+it('logs a problem that `validate` calls a warning as a warning', async () => {
+  const filters = [{ type: 'RequestRedirect', requestRedirect: { hostname: 'never' } }];
+  const more = join(manifestFolder, 'more.yaml');
+  writeFileSync(more, file(httpRoute('twin', 'web', [{ filters }]), 'kind: Nothing\n'));
+  const levelOf = (words: RegExp) => options.logger.lines.find((line) => words.test(line))?.split(' ')[0];
+  await until('both are logged', () => levelOf(/twin/) && levelOf(/more\.yaml(?!.*twin)/));
+  assert.deepEqual([levelOf(/twin/), levelOf(/more\.yaml(?!.*twin)/)], ['warn', 'error']);
+  rmSync(more);
+});
+
 it('a switch whose files were removed does not take its own HAProxy for another program', async () => {
   await restart();
   const master = readMaster();

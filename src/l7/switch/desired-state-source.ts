@@ -1,6 +1,6 @@
 import type { DesiredSwitchState } from './desired/desired-state.ts';
 import type { RuntimeFacts } from './desired/translate.ts';
-import type { SwitchProblem } from './switch-report.ts';
+import type { FoundSwitchProblem } from './switch-report.ts';
 
 /** The facts about this host that the desired state depends on, in addition to the objects. */
 export interface HostFacts extends RuntimeFacts {
@@ -28,7 +28,7 @@ export interface DesiredStateSource {
    */
   forgetTranslation(): void;
   /** The problems that users must correct. */
-  problems(desired: DesiredSwitchState): readonly SwitchProblem[];
+  problems(desired: DesiredSwitchState): readonly FoundSwitchProblem[];
   /**
    * When the pod of a server will terminate by itself, in milliseconds since the epoch, or undefined if that is
    * unknown.

@@ -17,7 +17,7 @@ import type { DesiredSwitchState } from './desired/desired-state.ts';
 import { listDnsProblems } from './desired/named-servers.ts';
 import { SavedRoutes } from './saved-routes.ts';
 import { systemCaCertificates } from './system-ca-certificates.ts';
-import type { SwitchProblem } from './switch-report.ts';
+import type { FoundSwitchProblem } from './switch-report.ts';
 
 export interface FolderStateSourceOptions extends Omit<FolderSourceOptions, 'lastGood'> {
   /** Where the objects are saved, so that a restart with a broken file loses none. */
@@ -93,18 +93,19 @@ export class FolderStateSource implements DesiredStateSource {
     this.#translation = undefined;
   }
 
-  problems({ rejections, dnsNames }: DesiredSwitchState): readonly SwitchProblem[] {
+  problems({ rejections, dnsNames }: DesiredSwitchState): readonly FoundSwitchProblem[] {
     if (this.#state === undefined) return [];
     // `omittedCounts` counts the problems beyond the listed ones. `heldRemovals` counts the missing objects that stay until a
     // second read confirms their removal.
     const { problems, notices, omittedCounts, error, heldRemovals, objects } = this.#state;
-    const toProblem = (message: string): SwitchProblem => ({ message });
+    const toProblem = (message: string): FoundSwitchProblem => ({ message });
     return [
       ...(error === undefined ? [] : [toProblem(formatErrorForUser(error))]),
       ...[...problems, ...notices.filter(({ severity }) => severity === 'warning')].map((problem) => ({
         location: formatPosition(problem),
         object: problem.object && formatObjectRef(problem.object),
         message: problem.message,
+        severity: problem.severity === 'error' ? ('error' as const) : ('warning' as const),
       })),
       ...formatOmitted({ ...omittedCounts, note: 0 }).map(toProblem),
       ...(heldRemovals === 0
@@ -116,10 +117,10 @@ export class FolderStateSource implements DesiredStateSource {
           ]),
       // `shadowed` are the warnings about routes that get no clients, because older routes take all their requests.
       ...[...rejections, ...(this.#translation?.shadowed ?? [])].map(
-        ({ path, reason, message, ...rejection }) => {
+        ({ path, reason, message, severity, ...rejection }) => {
           const object = formatObjectRef(rejection.object);
           const position = objects.get(object)?.locate(path);
-          return { location: position && formatPosition(position), object, reason, message };
+          return { location: position && formatPosition(position), object, reason, message, severity };
         },
       ),
       ...listDnsProblems(dnsNames),

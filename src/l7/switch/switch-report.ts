@@ -76,6 +76,11 @@ export interface SwitchProblem {
   readonly message: string;
 }
 
+/** A problem before it is stored. Its severity decides only the level in the log. @default severity 'error' */
+export interface FoundSwitchProblem extends SwitchProblem {
+  readonly severity?: 'error' | 'warning';
+}
+
 export function formatSwitchProblem({ location, object, message }: SwitchProblem): string {
   return [location, object, message].filter((part) => part !== undefined).join(': ');
 }

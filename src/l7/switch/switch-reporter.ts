@@ -15,7 +15,7 @@ import {
   sumLimitedByRoute,
   readReport,
   writeReport,
-  type SwitchProblem,
+  type FoundSwitchProblem,
   type SwitchReport,
 } from './switch-report.ts';
 
@@ -39,7 +39,7 @@ export class SwitchReporter {
   #desired: DesiredSwitchState | undefined;
   /** Whether HAProxy has had all routes at least once. After that, it can lack only later changes. */
   #hasServed = false;
-  #problems: readonly SwitchProblem[] = [];
+  #problems: readonly FoundSwitchProblem[] = [];
   /** The messages of the last `update` about reached connection limits and failed actions. */
   #runtimeProblems: readonly string[] = [];
   #loggedProblems = new Set<string>();
@@ -79,7 +79,7 @@ export class SwitchReporter {
   noteReconcile(
     desired: DesiredSwitchState | undefined,
     isDone: boolean,
-    problems: readonly SwitchProblem[],
+    problems: readonly FoundSwitchProblem[],
   ): void {
     const hasStatusChanged = (isDone && !this.#hasServed) || !isEqualJson(problems, this.#problems);
     // Resetting the time makes the next `update` write the status. A large configuration skips that unless the status
@@ -179,15 +179,23 @@ export class SwitchReporter {
     ];
   }
 
+  #allProblems(): readonly FoundSwitchProblem[] {
+    return [...this.#problems, ...this.#runtimeProblems.map((message) => ({ message }))];
+  }
+
   #listProblems(): Pick<SwitchReport, 'problems' | 'causes'> {
-    const causes = [...this.#problems, ...this.#runtimeProblems.map((message) => ({ message }))];
+    const causes = this.#allProblems().map(({ severity: _severity, ...stored }) => stored);
     return { problems: causes.map(formatSwitchProblem), causes };
   }
 
   #log(): void {
-    const { problems } = this.#listProblems();
-    for (const text of problems) if (!this.#loggedProblems.has(text)) this.#options.logger.error(text);
-    this.#loggedProblems = new Set(problems);
+    const severities = new Map(
+      this.#allProblems().map((problem) => [formatSwitchProblem(problem), problem.severity]),
+    );
+    for (const [text, severity] of severities)
+      if (!this.#loggedProblems.has(text))
+        this.#options.logger[severity === 'warning' ? 'warn' : 'error'](text);
+    this.#loggedProblems = new Set(severities.keys());
   }
 }
 
