@@ -92,7 +92,8 @@ export const ignoredFields = {
       ),
     describe: (_scheduler, isOnNode) =>
       'With NAT and onePacket, replies reach clients from the address of the real server, not from the virtual one, ' +
-      `and most clients drop them. ${isOnNode ? 'Remove onePacket' : 'Use DR or TUN'}, unless clients expect no reply.`,
+      `and most clients drop them. ${isOnNode ? 'Remove onePacket' : 'Use DR or TUN'}. If clients expect no reply, as with ` +
+      'syslog, all is well, and a udp health check without "expect" ends this warning.',
   },
   onePacketLimit: {
     path: ['onePacket'],

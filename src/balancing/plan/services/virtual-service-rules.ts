@@ -134,8 +134,8 @@ export function rejectManagedElsewhere(
     resource,
     ['spec', field],
     'NeedsPacketRules',
-    `needs iptables rules, and directors create none for ${vip}, since its AddressPool says ` +
-      '"announce: { none: {} }". Remove the field, or use an address of another pool.',
+    `needs iptables rules that directors do not create for ${vip}, because another program manages that address, ` +
+      'as with "announce: { none: {} }" in its AddressPool. Remove the field, or use an address of another pool.',
   );
 }
 

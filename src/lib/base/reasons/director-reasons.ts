@@ -43,8 +43,8 @@ export const directorReasons = [
       ],
       [
         ['NeedsPacketRules'],
-        'The service needs iptables rules, and the director has "netfilter: Off".',
-        'Remove that setting, or the field that the message names.',
+        'The service needs iptables rules, but the director has "netfilter: Off", or another program manages the VIP.',
+        'Remove that setting or the field that the message names, or use another VIP.',
       ],
       [
         ['Refused', 'PassFailed', 'LVS_KERNEL_REFUSED'],

@@ -138,12 +138,22 @@ const httpFields = {
     ),
 };
 
+/** People write these inside the type of a check, because a Kubernetes probe has its port there. */
+const misplacedFieldHints = Object.fromEntries(
+  ['port', 'intervalSeconds', 'timeoutSeconds', 'successThreshold', 'failureThreshold'].map((name) => [
+    name,
+    `belongs one level up; write it as healthCheck.${name}, beside the type of the check`,
+  ]),
+);
+
+const checkFields = <Shape extends z.ZodRawShape>(shape: Shape) => fields(shape, misplacedFieldHints);
+
 /**
  * What each type of check sends and expects. CONTRIBUTING.md says how to add one. `bytesFields`, `tlsFields` and
  * `httpTypes` below say which of these fields the rules of health-check.ts apply to.
  */
 export const checkTypes = {
-  tcp: fields({
+  tcp: checkFields({
     send: bytesSchema('sending').optional().describe('Bytes to send after connecting.'),
     expect: bytesSchema('comparing')
       .optional()
@@ -156,11 +166,11 @@ export const checkTypes = {
       'Opens a TCP connection, and optionally sends data and checks the response. For POP3 and IMAP, use ' +
         '`expect` without `send`.',
     ),
-  http: fields(httpFields).optional().describe('Sends an HTTP/1.1 request.'),
-  https: fields({ ...httpFields, tls: tlsSchema.prefault({}).describe('TLS settings of the probe.') })
+  http: checkFields(httpFields).optional().describe('Sends an HTTP/1.1 request.'),
+  https: checkFields({ ...httpFields, tls: tlsSchema.prefault({}).describe('TLS settings of the probe.') })
     .optional()
     .describe('Sends an HTTP/1.1 request over TLS and verifies the certificate.'),
-  grpc: fields({
+  grpc: checkFields({
     service: text('the name of a gRPC service', /^[A-Za-z0-9_./-]*$/, 253)
       .default('')
       .describe('gRPC service to check. If empty, the whole server is checked.'),
@@ -168,7 +178,7 @@ export const checkTypes = {
   })
     .optional()
     .describe('Calls the gRPC health service (grpc.health.v1).'),
-  udp: fields({
+  udp: checkFields({
     payload: bytesSchema('sending')
       .optional()
       .describe('Bytes to send. If omitted, the probe sends an empty datagram, which most receivers ignore.'),
@@ -182,7 +192,7 @@ export const checkTypes = {
   })
     .optional()
     .describe('Sends a UDP datagram, and optionally checks the response.'),
-  dns: fields({
+  dns: checkFields({
     name: text('a domain name', /^\S+$/, 254).describe('Name to query.'),
     type: choice(['A', 'AAAA', 'NS', 'CNAME', 'SOA', 'PTR', 'MX', 'TXT', 'SRV'])
       .default('A')
@@ -197,7 +207,7 @@ export const checkTypes = {
   })
     .optional()
     .describe('Sends a DNS query.'),
-  smtp: fields({
+  smtp: checkFields({
     heloName: hostName('a host name')
       .default('lvs-operator.invalid')
       .describe('Hostname that the probe sends in EHLO.'),
@@ -205,8 +215,8 @@ export const checkTypes = {
   })
     .optional()
     .describe('Sends EHLO to an SMTP server.'),
-  icmp: fields({}).optional().describe('Pings the host. This does not check whether the service works.'),
-  script: fields({
+  icmp: checkFields({}).optional().describe('Pings the host. This does not check whether the service works.'),
+  script: checkFields({
     name: label('the name of a script').describe('Name of a script in the DirectorConfiguration.'),
     dynamicWeight: flag()
       .default(false)

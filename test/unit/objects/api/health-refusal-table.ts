@@ -22,6 +22,11 @@ export const healthRefusals: readonly RefusalRow[] = [
     'HealthCheckInvalid: spec.healthCheck.http.additionalRequests[0].body needs exactly one of contains, matches and md5',
   ],
   [
+    'a health check with its port where a Kubernetes probe has it',
+    virtualService({ healthCheck: { http: { path: '/', port: 8080 } } }),
+    'UnknownField: spec.healthCheck.http.port belongs one level up; write it as healthCheck.port, beside the type of the check',
+  ],
+  [
     'a health check with a digest beside a text',
     virtualService({ healthCheck: { http: { body: { contains: 'up', md5: '0'.repeat(32) } } } }),
     'HealthCheckInvalid: spec.healthCheck.http.body needs exactly one of contains, matches and md5',
