@@ -40,6 +40,14 @@ it('the page of a cluster follows its objects, and says when the API server is g
   await page.locator('.service').getByText('192.0.2.10', { exact: true }).waitFor();
   await page.locator('.service').getByText('10.244.1.5').waitFor();
 
+  // No director serves it. Its heading, problems, conditions and events all have that message.
+  await page.locator('.service .open').click();
+  await page.getByRole('heading', { name: 'Conditions' }).waitFor();
+  const text = await page.locator('main').innerText();
+  assert.equal(text.split('No director serves it').length - 1, 1, text);
+  const remedy = (await page.locator('.remedy').innerText()).replace(/^Fix\s*/, '');
+  assert.equal(text.split(remedy).length - 1, 1, text);
+
   const outage = environment.inProcess?.faults.add({}, { do: 'drop' });
   for (const watch of environment.inProcess?.faults.watches({}) ?? []) watch.reset();
   await page.getByRole('alert').getByText('The API server cannot be read').waitFor();

@@ -230,11 +230,12 @@ describe('the page', () => {
     const { page } = await show(t, () => ({ services, problems: services.slice(0, 30).map(makeProblem) }));
     assert.match(
       await page.locator('main > :first-child').innerText(),
-      /^Error.*No real server is ready.*Fix Check/s,
+      /^Error.*and 29 more.*No real server is ready.*Fix Check/s,
     );
-    assert.match(await page.title(), /^30 problems/);
-    await page.getByRole('link', { name: 'Show all 30 problems' }).click();
+    assert.match(await page.title(), /^1 problem /);
+    await page.getByRole('link', { name: 'Show the problem' }).click();
     await page.getByText('1–25 of 30').waitFor();
+    assert.equal(await page.getByText('No real server is ready.').count(), 1);
     await page.getByRole('link', { name: 'VirtualService default/service-7' }).click();
     await page.getByRole('heading', { level: 1, name: 'default/service-7' }).waitFor();
   });

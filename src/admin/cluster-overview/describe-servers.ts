@@ -5,7 +5,7 @@ import {
   virtualServiceKeyOf,
   type DirectorStatus,
 } from '#api';
-import { formatCount } from '#base';
+import { formatCount, withoutZeroPort } from '#base';
 import { isSwitchServer } from '#cluster';
 import type { ReportedProblem, RealServerOverview } from '#overview';
 import { findCondition, problemOf, warningsOf } from './findings.ts';
@@ -92,7 +92,7 @@ export function problemsOfChecks(
   );
   return [...byReason.values()].map((failed) => {
     const { reason = 'Failing', cause = reason } = failed[0] ?? {};
-    const servers = [...new Set(failed.map((failure) => failure.realServer))];
+    const servers = [...new Set(failed.map((failure) => withoutZeroPort(failure.realServer)))];
     const directors = [...new Set(failed.map(({ director }) => director))];
     const message = `The health check of ${formatShortList(servers)} fails on ${formatShortList(directors)}: ${cause}.`;
     return { severity, object, directors, reason, message, since: failed[0]?.since };

@@ -3,11 +3,13 @@
  * grow with the number of services.
  */
 import type { ObjectRef } from '#api';
-import { tryParseIpAddress } from '#base';
+import { tryParseIpAddress, withoutZeroPort } from '#base';
 import {
   describeServingProof,
+  groupProblems,
   isMeantToServe,
   type DirectorOverview,
+  type ProblemGroup,
   type ReportedProblem,
   type ServerCounts,
 } from '#overview';
@@ -55,13 +57,10 @@ export function selectView(state: LiveState, query: URLSearchParams): PageView {
   const ids = new Set(entries.map(({ id }) => id));
   const concernsShownService = ({ service, object }: Pick<ReportedProblem, 'service' | 'object'>): boolean =>
     [service, object].some((ref) => ref !== undefined && ids.has(idOf(ref)));
-  const problems = overview.problems.filter(
-    (problem) =>
-      concernsShownService(problem) ||
-      (openId === null && hasWords(words, () => searchTextOfProblem(problem))),
-  );
+  const isShown = (problem: ReportedProblem): boolean =>
+    concernsShownService(problem) || (openId === null && hasWords(words, () => searchTextOfProblem(problem)));
+  const causes = groupProblems(overview);
   const tab = openId === null ? (query.get('tab') ?? 'services') : 'service';
-  const showsTopProblems = tab !== 'problems' && tab !== 'service';
   const requestedLayout = query.get('layout') ?? (entries.length > maxCards ? 'table' : 'cards');
   const layout = requestedLayout === 'table' && tab !== 'service' ? 'table' : 'cards';
   const peers = overview.source.kind === 'Host' ? overview.directors.slice(1) : [];
@@ -75,19 +74,13 @@ export function selectView(state: LiveState, query: URLSearchParams): PageView {
     windowMs,
     times: history.times,
     gaps: overview.gaps,
-    problems: paginate(
-      showsTopProblems ? putDistinctReasonsFirst(problems) : problems,
-      {
-        page: tab === 'problems' ? page : 1,
-        size: showsTopProblems ? pageSizes.problemsOnTop : pageSizes.problems,
-      },
-      (problem) => ({
-        ...problem,
-        serviceId: problem.service && indexed.services.get(idOf(problem.service))?.id,
-      }),
-    ),
+    problems: viewProblems(causes, isShown, {
+      tab,
+      page,
+      serviceIdOf: (service) => indexed.services.get(idOf(service))?.id,
+    }),
     totals: {
-      problems: overview.problems.length,
+      problems: causes.length,
       services: allEntries.length,
       servicesByState: countStates(allEntries.filter(({ service }) => isMeantToServe(service))),
       servers: sumCounts(allEntries),
@@ -113,6 +106,51 @@ export function selectView(state: LiveState, query: URLSearchParams): PageView {
       .filter((event) => openId === null || concernsShownService(event))
       .slice(-maxEvents)
       .toReversed(),
+  };
+}
+
+/**
+ * Selects the problems for a screen. Above the services and directors, each cause has only its first problem, so that
+ * one fault that affects many objects does not hide another.
+ */
+function viewProblems(
+  causes: readonly ProblemGroup[],
+  isShown: (problem: ReportedProblem) => boolean,
+  {
+    tab,
+    page,
+    serviceIdOf,
+  }: {
+    readonly tab: string;
+    readonly page: number;
+    readonly serviceIdOf: (service: ObjectRef) => string | undefined;
+  },
+): PageView['problems'] {
+  const isOnTop = tab !== 'problems' && tab !== 'service';
+  const groups = causes
+    .map(({ reason, severity, problems, effects }) => ({
+      cause: { reason, severity },
+      members: [...problems, ...effects].filter(isShown),
+    }))
+    .filter(({ members }) => members.length > 0);
+  const listed = groups.flatMap(({ cause, members }) =>
+    (isOnTop ? members.slice(0, 1) : members).map((problem) => ({
+      problem,
+      cause,
+      omittedCount: isOnTop ? members.length - 1 : 0,
+    })),
+  );
+  const paging = {
+    page: tab === 'problems' ? page : 1,
+    size: isOnTop ? pageSizes.problemsOnTop : pageSizes.problems,
+  };
+  return {
+    ...paginate(listed, paging, ({ problem, ...rest }) => ({
+      ...problem,
+      ...rest,
+      serviceId: problem.service && serviceIdOf(problem.service),
+    })),
+    causeCount: groups.length,
   };
 }
 
@@ -163,10 +201,14 @@ function viewService(
     ? { page: selection.page, size: pageSizes.serversInDetail }
     : { page: 1, size: pageSizes.serversInList };
   const { items, ...position } = paginate(keys, paging, ({ key }) => key);
-  const viewServer = (key: string): ServerView => ({
-    ...(servers.get(key) ?? { ...parseServerKey(key), state: 'Gone', reason: 'Gone' }),
-    history: readServerHistory(history, id, key),
-  });
+  const viewServer = (key: string): ServerView => {
+    const server = servers.get(key) ?? ({ ...parseServerKey(key), state: 'Gone', reason: 'Gone' } as const);
+    return {
+      ...server,
+      address: withoutZeroPort(server.address),
+      history: readServerHistory(history, id, key),
+    };
+  };
   return {
     ...service,
     id,
@@ -230,18 +272,4 @@ function sumCounts(entries: readonly ServiceEntry[]): ServerCounts {
 function countStates(entries: readonly ServiceEntry[]): PageView['totals']['servicesByState'] {
   const groups = Map.groupBy(entries, ({ service }) => service.state);
   return Object.fromEntries([...groups].map(([state, { length }]) => [state, length]));
-}
-
-/**
- * Reorders problems so that the first few have different reasons, and keep their relative order. One fault that affects
- * many objects then does not hide another.
- */
-function putDistinctReasonsFirst(problems: readonly ReportedProblem[]): readonly ReportedProblem[] {
-  const groups = [...Map.groupBy(problems, ({ reason }) => reason).values()];
-  const varied = [
-    ...groups.flatMap((group) => group.slice(0, 1)),
-    ...groups.flatMap((group) => group.slice(1)),
-  ];
-  const top = new Set(varied.slice(0, pageSizes.problemsOnTop));
-  return [...problems.filter((problem) => top.has(problem)), ...varied.slice(top.size)];
 }

@@ -5,6 +5,7 @@ import type {
   Overview,
   OverviewEvent,
   PoolOverview,
+  ProblemGroup,
   ReportedProblem,
   RealServerOverview,
   ServerCounts,
@@ -51,6 +52,10 @@ export interface ServiceView extends Omit<ServiceOverview, 'realServers'> {
 }
 
 export interface ProblemView extends ReportedProblem {
+  /** The group under which `status` lists the problem: the reason of its cause, and the worst severity in the group. */
+  readonly cause: Pick<ProblemGroup, 'reason' | 'severity'>;
+  /** In the list of the most urgent problems, the number of others with this cause, which are left out. */
+  readonly omittedCount: number;
   /** The id of the problem's service, if the overview has that service. */
   readonly serviceId: string | undefined;
 }
@@ -79,9 +84,13 @@ export interface PageView {
   readonly times: readonly number[];
   /** Notes on what could not be read, and so is missing from the page. */
   readonly gaps: readonly MissingData[];
-  /** The problems of the service whose page is open, or else all that match the search. */
-  readonly problems: Paged<ProblemView>;
+  /**
+   * The problems of the service whose page is open, or else all that match the search. Those with one cause follow each
+   * other, and count once in `causeCount`.
+   */
+  readonly problems: Paged<ProblemView> & { readonly causeCount: number };
   readonly totals: {
+    /** Problems with one cause count once, as in `status`. */
     readonly problems: number;
     readonly services: number;
     readonly servicesByState: Readonly<Partial<Record<State, number>>>;

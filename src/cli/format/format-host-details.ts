@@ -1,4 +1,4 @@
-import { formatCount, objectKey } from '#base';
+import { formatCount, objectKey, withoutZeroPort } from '#base';
 import type { DirectorStatus } from '#director';
 import { formatDuration, formatTable, wrap } from './screen.ts';
 
@@ -98,7 +98,7 @@ function formatDrains({ drains, failing, counts }: DirectorStatus, nowMs: number
     .filter(({ service, realServer }) => !down.has(`${service} ${realServer}`))
     .map(({ realServer, service, reason, active, inactive, persistent, deadline }) => ({
       cells: [
-        realServer,
+        withoutZeroPort(realServer),
         service,
         reason,
         ...[active, inactive, persistent].map((count) => count?.toString()),

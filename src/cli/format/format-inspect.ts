@@ -1,5 +1,5 @@
 import { formatObjectRef } from '#api';
-import { formatCount, objectKey } from '#base';
+import { formatCount, objectKey, withoutZeroPort } from '#base';
 import {
   compareStates,
   describeForwarding,
@@ -429,7 +429,7 @@ function describeServer(server: SummedRealServer, context: InspectContext): Row 
       : 'failed';
   return {
     cells: [
-      address,
+      withoutZeroPort(address),
       state,
       weights.length === 0 ? undefined : lowest === highest ? String(lowest) : `${lowest}-${highest}`,
       formatOptionalAmount(traffic?.activeConnections),

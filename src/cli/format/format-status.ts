@@ -1,16 +1,17 @@
 import { formatObjectRef } from '#api';
-import { formatCount, formatNumber } from '#base';
+import { formatCount, formatNumber, formatShortList } from '#base';
 import {
   compareStates,
   formatRoleWithReason,
+  groupProblems,
   isGatewayAttachmentKind,
   isMeantToServe,
   type ExplainedState,
   type MissingData,
   type Overview,
+  type ProblemGroup,
   type ReportedProblem,
 } from '#overview';
-import { groupProblems, type ProblemGroup } from './problem-groups.ts';
 import { formatAmount, formatTable, wrap, type Row } from './screen.ts';
 
 /** How many items of each kind are listed without `-o wide`. The rest are only counted. */
@@ -225,13 +226,6 @@ function formatRounded(value: number | undefined): string | undefined {
 
 function formatFirstAndCount([first = 'none', ...others]: readonly string[]): string {
   return others.length === 0 ? first : `${first} +${others.length}`;
-}
-
-function formatShortList(names: readonly string[], max: number): string {
-  return (
-    names.slice(0, max).join(', ') +
-    (names.length > max ? ` and ${formatNumber(names.length - max)} more` : '')
-  );
 }
 
 function formatCells(head: readonly string[], rows: readonly Row['cells'][]): string {

@@ -1,5 +1,5 @@
-import type { UndatedCondition } from '#api';
-import { lookUpReason, type Problem } from '#base';
+import { drainsAddress, readRealServerStatus, type RealServerResource, type UndatedCondition } from '#api';
+import { formatDrainedNote, lookUpReason, type Problem } from '#base';
 import type { VirtualServiceDecision } from '../decide.ts';
 import { describeServiceHealth } from '../directors/fleet-health.ts';
 import { describeDirectors } from '../directors/live-directors.ts';
@@ -10,11 +10,12 @@ type AvailableCondition = UndatedCondition<typeof type>;
 
 /**
  * Computes the condition RealServersAvailable of a VirtualService.
- * @param faults the problems of its RealServers, or undefined if it has no RealServer
+ * @param faults the problems of its RealServers
  */
 export function realServersAvailable(
   decision: VirtualServiceDecision,
-  faults: readonly Problem[] | undefined,
+  realServers: readonly RealServerResource[],
+  faults: readonly Problem[],
 ): AvailableCondition {
   // `assignment` has its addresses, `health` the failed checks that directors report, and `withoutServers` the
   // directors whose kernel has no server for it.
@@ -22,7 +23,7 @@ export function realServersAvailable(
   const sorryServerNote =
     health?.worst.reason === 'SorryServer' ? ' The sorry server takes the clients.' : '';
   const unavailable = (reason: Problem['reason'], effect: string): AvailableCondition => {
-    const causes = faults?.slice(0, 3).map(({ message }) => message) ?? [];
+    const causes = faults.slice(0, 3).map(({ message }) => message);
     return { type, status: 'False', reason, message: [effect, ...causes].join(' ') + sorryServerNote };
   };
   if (endpoints.realServers === 0) {
@@ -32,7 +33,7 @@ export function realServersAvailable(
       ' No RealServer of this namespace names it in virtualServiceRef; see "kubectl get lvsrs".';
     return unavailable(
       'NoRealServers',
-      `It has no endpoints.${faults === undefined ? noRealServerHint : ''}`,
+      `It has no endpoints.${realServers.length === 0 ? noRealServerHint : ''}`,
     );
   }
   if (endpoints.serving === 0)
@@ -45,7 +46,9 @@ export function realServersAvailable(
   if (health !== undefined) {
     const { reason } = health.worst;
     const status = lookUpReason(reason).severity === 'error' ? 'False' : 'True';
-    return { type, status, reason, message: describeServiceHealth(health) };
+    // Drained servers do not count in the message, but a drain may be the reason why too few servers are left.
+    const drainedNote = reason === 'Degraded' ? '' : formatDrainedNote(realServers.flatMap(listDrained));
+    return { type, status, reason, message: describeServiceHealth(health) + drainedNote };
   }
   const warningMessages = warnings
     .filter(({ reason }) => reason !== 'OutsidePool')
@@ -56,6 +59,16 @@ export function realServersAvailable(
     reason: warningMessages.length === 0 ? 'Serving' : 'ServingWithWarnings',
     message: ['Real servers take connections.', ...new Set(warningMessages)].join(' '),
   };
+}
+
+/** Names the endpoints that a user has drained, by their RealServer, their pod or their node. */
+function listDrained(realServer: RealServerResource): readonly string[] {
+  return readRealServerStatus(realServer)
+    .endpoints.filter(
+      ({ address, reason }) =>
+        reason === 'PodDrained' || reason === 'NodeDrained' || drainsAddress(realServer.spec, address),
+    )
+    .map(({ podName, address }) => podName ?? address);
 }
 
 export function endpointsNotStoredCondition(why: string): AvailableCondition {

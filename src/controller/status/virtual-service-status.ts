@@ -103,7 +103,7 @@ export function virtualServiceConditions(
     addressAssigned(decision),
     programmed(decision),
     getSliceRejection === undefined
-      ? realServersAvailable(decision, realServers.length === 0 ? undefined : faults)
+      ? realServersAvailable(decision, realServers, faults)
       : endpointsNotStoredCondition(getSliceRejection),
     // `unserved` is the directors' report of clients that arrive and are not served.
     ...(decision.unserved === undefined ? [] : [describeUnservedClients(decision.unserved)]),

@@ -1,5 +1,5 @@
-import { lookUpReason } from '#base';
-import type { ServiceFault, DegradedService } from '#plan';
+import { formatDrainedNote, lookUpReason } from '#base';
+import type { DegradedService, HealthMemory, ServiceFault } from '#plan';
 
 /** The severity of each problem for clients. A higher number is worse. */
 const severityRanks: Readonly<Record<ServiceFault, number>> = {
@@ -26,12 +26,21 @@ export function canServeDespite(reason: ServiceFault): boolean {
  */
 export function describeDegradation(
   degraded: DegradedService | undefined,
+  { services }: Pick<HealthMemory, 'services'>,
 ): { readonly reason: ServiceFault; readonly message: string } | undefined {
   if (degraded === undefined) return undefined;
   const { fault: reason, up, total, service } = degraded;
+  // Drained servers do not count in `total`, but a drain may be the reason why too few servers are left.
+  const drained = [...(services.get(service)?.declared.realServers.values() ?? [])]
+    .filter(
+      ({ intent, isSorry, config }) =>
+        !isSorry && config.weight === 0 && (intent === 'Drained' || intent === 'Standby'),
+    )
+    .map(({ key }) => key.rip);
+  const drainedNote = reason === 'Degraded' ? '' : formatDrainedNote(drained);
   return {
     reason,
-    message: `${service}: ${up} of ${total} real servers are up; ${consequences[reason]}.`,
+    message: `${service}: ${up} of ${total} real servers are up; ${consequences[reason]}.${drainedNote}`,
   };
 }
 

@@ -1,5 +1,5 @@
 import type { ObjectRef } from '#api';
-import { formatTime, listEdits } from '#base';
+import { formatTime, listEdits, withoutZeroPort } from '#base';
 import { isSwitchServer } from '#cluster';
 import { isDecliningClients } from '#health/pure';
 import {
@@ -99,7 +99,7 @@ export function* findRefusalTransitions(
       );
       if (wasOut === isOut || (wasOut && config.weight === 0)) continue;
       const [type, reason, line, cause] = refusalTransitions[isOut ? 'out' : 'back'];
-      const message = `${realServer} ${line}: ${cause}.`;
+      const message = `${withoutZeroPort(realServer)} ${line}: ${cause}.`;
       yield {
         owner,
         type,
@@ -150,7 +150,9 @@ function* compareServers(
     // A server that comes up at its first probe is only logged, because such events would crowd out the others.
     // `isProven` means that a probe has already decided the server's state.
     const isEvent = state === 'Down' || previous?.checkState?.isProven === true;
-    const message = isEvent ? `${realServer} is ${state.toLowerCase()}: ${cause}.` : undefined;
+    const message = isEvent
+      ? `${withoutZeroPort(realServer)} is ${state.toLowerCase()}: ${cause}.`
+      : undefined;
     const reason = state === 'Down' ? health.checkState?.reason : undefined;
     const keys = { ipvsService, realServer, cause, ...(reason !== undefined && { reason }) };
     const isSwitchStarting = previous?.isUp !== true && state === 'Down' && isSwitchServer(server.owner);
@@ -219,7 +221,7 @@ export function describeDrainStart(
     owner,
     type: 'Normal',
     reason: 'DrainStarted',
-    message: owner && `${realServer} began to drain.`,
+    message: owner && `${withoutZeroPort(realServer)} began to drain.`,
     line: 'real server begins to drain',
     keys: { ipvsService: service, realServer, cause: drainCauses[reason], deadline: formatTime(deadlineMs) },
   };
@@ -239,7 +241,7 @@ export function describeDrainEnd(
     owner,
     type: 'Normal',
     reason: 'DrainEnded',
-    message: owner && `${realServer} ${isBack ? 'no longer drains' : 'was removed'}.`,
+    message: owner && `${withoutZeroPort(realServer)} ${isBack ? 'no longer drains' : 'was removed'}.`,
     line: isBack ? 'real server no longer drains' : 'real server is drained and removed',
     keys: { ipvsService: service, realServer, ...(!isBack && { cause }) },
   };

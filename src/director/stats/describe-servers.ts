@@ -50,6 +50,7 @@ export function describeServers(
   const { director, reconcile, drains, failing } = facts;
   const declared = reconcile.desired.services.get(ipvsService)?.realServers;
   const service = reconcile.health.memory.services.get(ipvsService);
+  const meanWeight = meanWeightOf([...(declared?.values() ?? [])]);
   const faults = reconcile.evidence?.servers.filter((fault) => fault.service === ipvsService) ?? [];
   return [...new Set([...observed.keys(), ...(declared?.keys() ?? [])])].map((address) => {
     const entry = formatEntry(ipvsService, address);
@@ -68,7 +69,7 @@ export function describeServers(
           ? fullExplanation
           : undefined) ??
         explainFault(faults.find((fault) => fault.realServer === address)) ??
-        explainWeight({ weight, desired, service, health, failure }, facts)),
+        explainWeight({ weight, desired, service, health, failure }, meanWeight, facts)),
       weight,
       configuredWeight: desired?.configuredWeight,
       health: desired?.check && health && describeHealth(entry, health, facts),
@@ -76,6 +77,12 @@ export function describeServers(
       traffic: inKernel && describeTraffic(inKernel.connections, inKernel.stats),
     };
   });
+}
+
+/** The mean weight of the servers that get clients. */
+function meanWeightOf(servers: readonly DesiredRealServer[]): number {
+  const weights = servers.map(({ config }) => config.weight).filter((weight) => weight > 0);
+  return weights.reduce((sum, weight) => sum + weight, 0) / weights.length;
 }
 
 export function describeTraffic(
@@ -177,6 +184,7 @@ function explainFault(fault: ServerFault | undefined): Explanation | undefined {
 /** Names the last step that has changed the weight. ARCHITECTURE.md lists the steps. */
 function explainWeight(
   { weight, desired, service, health, failure }: Omit<Server, 'drain'>,
+  meanWeight: number,
   facts: ServerFacts,
 ): Explanation {
   const serving = (reason: string, message?: string): Explanation => ({ state: 'Serving', reason, message });
@@ -188,7 +196,15 @@ function explainWeight(
     return serving('LastResort', 'it is used only while no other is left');
   const { upSinceMs = -Infinity } = health ?? {};
   if (desired.isDamped) return serving('Backlog', 'its weight is lower because connections pile up on it');
-  if (desired.isRamping) return serving('SlowStart', 'its weight is lower while it lacks connections');
+  const load = facts.explainLoad(desired.key.rip);
+  // The ramp also corrects the weights of healthy servers a little, and those may still be the highest.
+  if (desired.isRamping)
+    return serving(
+      'SlowStart',
+      weight < 0.9 * meanWeight
+        ? 'its weight is lower while it lacks connections'
+        : (load?.message ?? 'its weight follows its connections'),
+    );
   // Health records its times on a clock of its own. `clockOffsetMs` is the wall clock minus that clock.
   if (
     upSinceMs + (service?.declared.policy.slowStartMs ?? -Infinity) >
@@ -197,7 +213,6 @@ function explainWeight(
     return serving('SlowStart', 'its weight is still rising');
   if (health?.checkState?.weight !== undefined)
     return serving('ScriptWeight', 'the script of its check sets the weight');
-  const load = facts.explainLoad(desired.key.rip);
   if (load !== undefined) return { state: 'Serving', ...load };
   if (desired.config.weight === desired.configuredWeight) return serving('Configured');
   if (desired.hasGroupWeight) return serving('GroupShare', 'its share of the weight of its RealServer');

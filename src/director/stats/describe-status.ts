@@ -1,5 +1,5 @@
 import { isSplitBrain, isFaultCondition, formatObjectRef, parseObjectRef, type ObjectRef } from '#api';
-import { objectKey, type Reason } from '#base';
+import { formatShortList, objectKey, withoutZeroPort, type Reason } from '#base';
 import { failureReasons } from '#health/pure';
 import { parseAddressKey } from '#ipvs';
 import type {
@@ -361,9 +361,8 @@ function describeFailing(
   rows: readonly RealServerOverview[],
   service: ObjectRef,
 ): readonly ReportedProblem[] {
-  const addresses = [...new Set(rows.map(({ address }) => address))];
-  const more = addresses.length > 3 ? ` and ${addresses.length - 3} more` : '';
-  const list = addresses.slice(0, 3).join(', ') + more;
+  const addresses = [...new Set(rows.map(({ address }) => withoutZeroPort(address)))];
+  const list = formatShortList(addresses, 3);
   const subject = `${list} ${addresses.length === 1 ? 'fails' : 'fail'}`;
   return rows.slice(0, 1).map(({ object, reason, message = reason, health }) => ({
     severity: 'warning',

@@ -214,7 +214,7 @@ function describeVirtualService(
     (parts?.isOnNode ? undefined : reconcile.maintenance && inMaintenance) ??
     degraded(findDownPorts(reconcile).get(formatObjectRef(object))?.message) ??
     (isEmpty && canServeDespite(parts?.degradation?.fault ?? 'Degraded') ? noRealServers : undefined) ??
-    describeDegradation(parts?.degradation) ??
+    describeDegradation(parts?.degradation, reconcile.health.memory) ??
     degraded(parts?.warning) ?? { reason: 'Serving', message: '' };
   return {
     object,

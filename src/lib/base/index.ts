@@ -46,7 +46,14 @@ export { greatestCommonDivisor, tryParseNumber } from './number.ts';
 export { objectKey, parseObjectKey, type ObjectKey, type ObjectName } from './object-key.ts';
 export type { Problem } from './problem.ts';
 export { isSameList, isSameMap } from './same.ts';
-export { compareText, formatCount, formatNumber } from './text.ts';
+export {
+  compareText,
+  formatCount,
+  formatDrainedNote,
+  formatNumber,
+  formatShortList,
+  withoutZeroPort,
+} from './text.ts';
 export { runToCompletion, type PausableWork } from './pausable-work.ts';
 export {
   placeholderVip,

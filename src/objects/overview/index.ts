@@ -36,6 +36,7 @@ export type {
 export { isDueToMissingCertificate } from './closed-ports.ts';
 export { finishOverview } from './finish-overview.ts';
 export { findService, isGatewayAttachmentKind, isMeantToServe, isRouteKind } from './objects.ts';
+export { groupProblems, type ProblemGroup } from './problem-groups.ts';
 export { pollOverview } from './poll-overview.ts';
 export { formatPrintableJson, printable, printableLines } from './printable.ts';
 export {

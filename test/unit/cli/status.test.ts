@@ -182,6 +182,19 @@ describe('status', () => {
     assert.match(stdout, /^lvsvs\/last -n shop +NoneUp/m);
   });
 
+  it('shows a server of grouped ports without the port 0', async () => {
+    const failing = ['198.51.100.11:0', '[2001:db8:1::11]:0', '198.51.100.12:80'].map((realServer) => ({
+      service: 'FWM 1',
+      virtualService: 'shop/web',
+      realServer,
+      object: 'RealServer shop/web-1',
+      reason: 'ConnectTimeout',
+      since: instant,
+    }));
+    const { stdout } = await show(statusOf({ virtualServices: [{ ...web, reason: 'Degraded' }], failing }));
+    assert.match(stdout, /198\.51\.100\.11,\s+2001:db8:1::11,\s+198\.51\.100\.12:80\s+fail/);
+  });
+
   it('lists who fails, since when, and why', async () => {
     const { stdout } = await show(
       statusOf({

@@ -8,14 +8,20 @@ import type { PageView } from '../view.ts';
 import { badge, el, tableSection, type Column } from './elements.ts';
 import { formatAge, formatFigure, formatName, formatShortList, joinParts } from './format.ts';
 import { urgentProblemsSection } from './problems.ts';
+import type { MessageFilter } from './repeats.ts';
 import type { PageRoute } from './route.ts';
 import { sparkline } from './sparklines.ts';
 
-export const stateColumn: Column<ExplainedState> = [
-  'State',
-  'wide',
-  ({ state, reason, message }) => [badge(state), state !== 'Ready' && el('small', message || reason)],
-];
+export function stateColumn(unlessShown: MessageFilter = String): Column<ExplainedState> {
+  return [
+    'State',
+    'wide',
+    ({ state, reason, message }) => [
+      badge(state),
+      state !== 'Ready' && el('small', unlessShown(message) || reason),
+    ],
+  ];
+}
 
 export function directorsScreen(view: PageView, route: PageRoute): ComponentChildren {
   return [
@@ -33,7 +39,7 @@ export function directorsScreen(view: PageView, route: PageRoute): ComponentChil
           ),
         ],
       ],
-      stateColumn,
+      stateColumn(),
       [
         'Role',
         '',
@@ -55,7 +61,7 @@ export function directorsScreen(view: PageView, route: PageRoute): ComponentChil
     bgpSection(view),
     tableSection('Address pools', view.pools, [
       ['Pool', 'name', ({ name, isDefault }) => [name, isDefault && el('small', 'default')]],
-      stateColumn,
+      stateColumn(),
       ['Ranges', 'wide', ({ ranges }) => el('code', formatShortList(ranges, 6))],
       ['Allocated', 'number', ({ allocated }) => formatFigure(allocated)],
       [
@@ -96,14 +102,17 @@ function bgpSection({ directors, nowMs }: PageView): ComponentChildren {
   ]);
 }
 
-export function eventSection({ events, nowMs }: PageView): ComponentChildren {
+export function eventSection(
+  { events, nowMs }: PageView,
+  unlessShown: MessageFilter = String,
+): ComponentChildren {
   return tableSection('Events', events, [
     ['Reason', 'name', ({ type, reason }) => (type === 'Warning' ? badge('warning', reason) : reason)],
     [
       'Message',
       'wide',
       ({ message, object, director, count = 1 }) => [
-        message,
+        unlessShown(message) || el('span.muted', 'As above.'),
         el(
           'small',
           joinParts(

@@ -1,7 +1,15 @@
 import { h, type ComponentChildren } from 'preact';
 import type { ProblemView, PageView } from '../view.ts';
 import { badge, el, pager, toneOf } from './elements.ts';
-import { formatAge, formatCount, formatName, formatShortList, isKnownTime, joinParts } from './format.ts';
+import {
+  formatAge,
+  formatCount,
+  formatFigure,
+  formatName,
+  formatShortList,
+  isKnownTime,
+  joinParts,
+} from './format.ts';
 import { linkTo, type PageRoute } from './route.ts';
 
 /**
@@ -9,16 +17,12 @@ import { linkTo, type PageRoute } from './route.ts';
  * lines, so that the services below it do not move.
  */
 export function problemStrip(view: PageView, route: PageRoute): ComponentChildren {
-  const { items, total } = view.problems;
+  const { total } = view.problems;
   const problemsLink = linkTo({ tab: 'problems', search: route.search });
   const head =
     total === 0
       ? badge('Ready', route.search ? 'No problem matches the search' : 'No problems')
-      : h(
-          'a',
-          { href: problemsLink },
-          total === 1 ? 'Show the problem' : `Show all ${formatCount(total, 'problem')}`,
-        );
+      : h('a', { href: problemsLink }, describeLink(view));
   const events = view.events
     .slice(0, 2)
     .map(({ at, object, message }) =>
@@ -31,11 +35,7 @@ export function problemStrip(view: PageView, route: PageRoute): ComponentChildre
   return h(
     'section',
     { class: 'card problems strip', 'aria-label': 'Problems' },
-    total > 0 &&
-      el(
-        'ul',
-        items.map((problem) => problemItem(problem, view.nowMs)),
-      ),
+    total > 0 && causeList(view),
     el('div.strip-head', head),
     total === 0 && el('div.strip-events', events),
   );
@@ -46,11 +46,8 @@ export function urgentProblemsSection(view: PageView, route: PageRoute): Compone
   const { items, total } = view.problems;
   if (total === 0) return null;
   const problemsLink = linkTo({ tab: 'problems', search: route.search });
-  return problemList(
-    view,
-    total > items.length &&
-      h('a', { class: 'more', href: problemsLink }, `Show all ${formatCount(total, 'problem')}`),
-  );
+  const hasMore = total > items.length || items.some(({ omittedCount }) => omittedCount > 0);
+  return problemList(view, hasMore && h('a', { class: 'more', href: problemsLink }, describeLink(view)));
 }
 
 export function problemsScreen(view: PageView, route: PageRoute): ComponentChildren {
@@ -58,35 +55,55 @@ export function problemsScreen(view: PageView, route: PageRoute): ComponentChild
   return el('div.card.empty', route.search ? 'No problem matches the search.' : 'No problem is reported.');
 }
 
-function problemList(view: PageView, footer?: ComponentChildren): ComponentChildren {
-  const items = view.problems.items.map((problem) => problemItem(problem, view.nowMs));
-  return h('section', { class: 'card problems', 'aria-label': 'Problems' }, el('ul', items), footer);
+function describeLink({ problems: { causeCount } }: PageView): string {
+  return causeCount === 1 ? 'Show the problem' : `Show all ${formatCount(causeCount, 'problem')}`;
 }
 
-function problemItem(problem: ProblemView, nowMs: number): ComponentChildren {
-  const { severity, serviceId, reason, message, remedy, location, since, directors = [] } = problem;
+function problemList(view: PageView, footer?: ComponentChildren): ComponentChildren {
+  return h('section', { class: 'card problems', 'aria-label': 'Problems' }, causeList(view), footer);
+}
+
+/** Lists each cause once, as `status` does. Within a cause, each message and each remedy appears once. */
+function causeList({ problems, nowMs }: PageView): ComponentChildren {
+  const causes = [...Map.groupBy(problems.items, ({ cause }) => cause.reason).values()];
+  return el(
+    'ul',
+    causes.map((members) => {
+      const severity = members[0]?.cause.severity ?? 'error';
+      const byMessage = Map.groupBy(members, ({ message }) => message);
+      const remedies = new Set(members.flatMap(({ remedy }) => remedy ?? []));
+      return el(
+        `li.${toneOf(severity)}`,
+        badge(severity),
+        el(
+          'div',
+          [...byMessage].map(([message, sameMessage]) => [
+            sameMessage.map((problem) => subjectLine(problem, nowMs)),
+            el('p', message),
+          ]),
+          [...remedies].map((remedy) => el('p.remedy', el('strong', 'Fix'), ' ', remedy)),
+        ),
+      );
+    }),
+  );
+}
+
+function subjectLine(problem: ProblemView, nowMs: number): ComponentChildren {
+  const { serviceId, reason, location, since, omittedCount, directors = [] } = problem;
   const object = problem.object ?? problem.service;
   const name = object && `${object.kind} ${formatName(object)}`;
   return el(
-    `li.${toneOf(severity)}`,
-    badge(severity),
+    'p.subject',
+    name && (serviceId ? h('a', { href: linkTo({ service: serviceId }) }, name) : el('strong', name)),
+    el('code', reason),
     el(
-      'div',
-      el(
-        'p.subject',
-        name && (serviceId ? h('a', { href: linkTo({ service: serviceId }) }, name) : el('strong', name)),
-        el('code', reason),
-        el(
-          'span.muted',
-          joinParts(
-            location,
-            directors.length > 0 && `on ${formatShortList(directors, 3)}`,
-            isKnownTime(since) && `for ${formatAge(since, nowMs)}`,
-          ),
-        ),
+      'span.muted',
+      joinParts(
+        location,
+        directors.length > 0 && `on ${formatShortList(directors, 3)}`,
+        isKnownTime(since) && `for ${formatAge(since, nowMs)}`,
+        omittedCount > 0 && `and ${formatFigure(omittedCount)} more`,
       ),
-      el('p', message),
-      remedy && el('p.remedy', el('strong', 'Fix'), ' ', remedy),
     ),
   );
 }

@@ -3,13 +3,13 @@
  * that renders a cell.
  */
 import { h, type ComponentChildren } from 'preact';
-import type { ExplainedState } from '#overview';
 import type { ServiceView, PageView } from '../view.ts';
 import { Chart, maxLines } from './chart.ts';
 import { eventSection, stateColumn } from './directors-screen.ts';
 import { badge, el, pager, section, tableSection } from './elements.ts';
 import { formatAge, formatBitRate, formatFigure, formatName, formatShortList, joinParts } from './format.ts';
 import { urgentProblemsSection } from './problems.ts';
+import { createMessageFilter } from './repeats.ts';
 import type { PageRoute } from './route.ts';
 import { createRowLabeller, serverTable } from './servers.ts';
 
@@ -21,12 +21,13 @@ export function serviceScreen(view: PageView, route: PageRoute): ComponentChildr
       `${route.service} does not exist. `,
       h('a', { href: '#' }, 'Show all services'),
     );
+  const unlessShown = createMessageFilter(view.problems.items);
   return [
     el(
       'div.heading',
       el('h1', formatName(service.object)),
       badge(service.state),
-      el('span.muted', describeUnlessReady(service)),
+      el('span.muted', service.state !== 'Ready' && (unlessShown(service.message) || service.reason)),
     ),
     urgentProblemsSection(view, route),
     settingsList(service),
@@ -38,7 +39,7 @@ export function serviceScreen(view: PageView, route: PageRoute): ComponentChildr
     charts(view, service),
     tableSection('Directors', service.directors, [
       ['Director', 'name', ({ name }) => name],
-      stateColumn,
+      stateColumn(unlessShown),
       [
         'VIPs held',
         '',
@@ -49,29 +50,25 @@ export function serviceScreen(view: PageView, route: PageRoute): ComponentChildr
     ]),
     tableSection('Listeners', service.listeners, [
       ['Listener', 'name', ({ name }) => name],
-      stateColumn,
+      stateColumn(unlessShown),
       ['Port', '', ({ port, hostname }) => joinParts(port, hostname)],
       ['Routes', 'number', ({ attachedRoutes }) => formatFigure(attachedRoutes)],
       ['Open', 'number', ({ openConnections }) => formatFigure(openConnections)],
     ]),
     tableSection('Routes', service.routes, [
       ['Route', 'name', ({ object }) => `${object.kind} ${formatName(object)}`],
-      stateColumn,
+      stateColumn(unlessShown),
       ['Host names', '', ({ hostnames }) => formatShortList(hostnames, 5) || 'all'],
       ['Backends', '', ({ backends }) => formatShortList(backends, 5)],
     ]),
     tableSection('Conditions', service.conditions, [
       ['Type', 'name', ({ type }) => type],
       ['Status', '', ({ status }) => status],
-      ['Reason', 'wide', ({ reason, message }) => [reason, el('small', message)]],
+      ['Reason', 'wide', ({ reason, message }) => [reason, el('small', unlessShown(message))]],
       ['Age', 'number', ({ lastTransitionTime }) => formatAge(lastTransitionTime, view.nowMs)],
     ]),
-    eventSection(view),
+    eventSection(view, unlessShown),
   ];
-}
-
-function describeUnlessReady({ state, reason, message }: ExplainedState): string {
-  return state === 'Ready' ? '' : message || reason;
 }
 
 /** Renders the settings of the service. `proof` says what has shown that it works, such as client traffic. */

@@ -1,5 +1,5 @@
 import { formatObjectRef } from '#api';
-import { compareText } from '#base';
+import { compareText, withoutZeroPort } from '#base';
 import { describeCheck, describeCheckFailure, type FailureReason } from '#health/pure';
 import type { HealthMemory, ServerHealth, ServiceHealth } from './health-types.ts';
 import type { DesiredRealServer } from '../types.ts';
@@ -92,7 +92,7 @@ export function describeHealth({ services }: HealthMemory): HealthSummary {
       const cause = describeFailure(server, serverHealth);
       const isOwnPod =
         server.checksOwnPod === true && server.owner.namespace === health.declared.owner.namespace;
-      if (isOwnPod && cause !== undefined) examples.push(`${key} fails ${cause}`);
+      if (isOwnPod && cause !== undefined) examples.push(`${withoutZeroPort(key)} fails ${cause}`);
       failing.push({ service, realServer: key, object, cause, isOwnPod, ...reasonOf(serverHealth) });
     }
     const fault = faultOf(health);

@@ -196,15 +196,16 @@ describe('a view', () => {
     );
   });
 
-  it('has different reasons on top, so that one fault does not hide another', async () => {
+  it('counts problems by their cause, and has each cause once on top', async () => {
     const problems = many(9, 1)
       .map(makeProblem)
       .map((one, at) => (at === 8 ? { ...one, reason: 'NoPool' } : one));
-    const { items } = (await look([], '', { problems })).problems;
+    const view = await look([], '', { problems });
     assert.deepEqual(
-      items.map(({ reason }) => reason),
-      ['NoReadyServers', 'NoReadyServers', 'NoPool'],
+      view.problems.items.map(({ reason, omittedCount }) => `${reason} +${omittedCount}`),
+      ['NoReadyServers +7', 'NoPool +0'],
     );
+    assert.deepEqual([view.totals.problems, view.problems.causeCount], [2, 2]);
   });
 
   it('has only the problems of the open service', async () => {

@@ -115,6 +115,24 @@ onEveryServer('Ready of a VirtualService with two directors', (environment) => {
     );
   });
 
+  it('names the drained pod when the others are down', async () => {
+    const key = { namespace: rig.namespace, name: 'near' };
+    await rig.pod('replica', '10.8.0.2', { app: 'web' });
+    await rig.client.mergePatch(realServerType, key, { spec: { drainedAddresses: ['10.8.0.2'] } });
+    await expect(
+      { a: { ...master, failingServices: both(down) }, b: backup },
+      'False NoneUp',
+      'False NoneUp',
+    );
+    const messageOf = async (name) => (await rig.status(name)).conditions[0].message;
+    await time.until('the drain is named', async () => / replica is drained\./.test(await messageOf('near')));
+    assert.doesNotMatch(await messageOf('far'), /is drained/);
+    const { realServers, serving } = (await rig.status('near')).counts;
+    assert.deepEqual({ realServers, serving }, { realServers: 2, serving: 1 });
+    await rig.client.mergePatch(realServerType, key, { spec: { drainedAddresses: null } });
+    await rig.remove(podType, 'replica');
+  });
+
   it('holds while one port works, and so does that of its RealServer', async () => {
     const failingRealServers = both((name) => ({
       object: of(name, '', 'RealServer').object,

@@ -37,7 +37,7 @@ describe('the message of Ready', () => {
 
   it('does not blame the selector of a drained RealServer', () => {
     const drained = { reason: 'NoMatchingPods', message: 'No pod matches.', isIdle: true };
-    const available = realServersAvailable({ assignment: {}, endpoints: { realServers: 0 } }, [drained]);
+    const available = realServersAvailable({ assignment: {}, endpoints: { realServers: 0 } }, [], [drained]);
     assert.match(describeReady({}, [available], [drained]).message, /Fix: .*undrain/);
   });
 
@@ -49,9 +49,9 @@ describe('the message of Ready', () => {
       const decision = { assignment: {}, endpoints: { realServers, serving: 0 } };
       const health = { worst: { reason: 'SorryServer' } };
       assert.match(
-        realServersAvailable({ ...decision, health }, []).message,
+        realServersAvailable({ ...decision, health }, [], []).message,
         /sorry server takes the clients/,
       );
-      assert.doesNotMatch(realServersAvailable(decision, []).message, /sorry/);
+      assert.doesNotMatch(realServersAvailable(decision, [], []).message, /sorry/);
     });
 });

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Caches } from '#base';
+import { describeServers } from '../../../../src/director/stats/describe-servers.ts';
 import { streamStats } from '../../../../src/director/stats/start-stats.ts';
 import { emptyUplinkHistory } from '../../../../src/director/host/uplink-history.ts';
 import { findEmptyServices } from '../../../../src/director/status/empty-services.ts';
 import { StatusReporter } from '../../../../src/director/status/status-reporter.ts';
-import { parseDirectorStats, type DirectorStats, type StatsQuery } from '#overview';
+import { groupProblems, parseDirectorStats, type DirectorStats, type StatsQuery } from '#overview';
 import { quiesceDirector, type DesiredStateInput } from '#plan';
 import { HealthWorld } from '../../balancing/plan/health/health-world.ts';
 import {
@@ -300,5 +301,57 @@ it('a service tells its checks, and whether it has SNAT', async () => {
       healthCheck: { http: { path: '/up?key=1' }, port: 81 },
     }),
     [true, ['GET /up?… on port 81 every 2s']],
+  );
+});
+
+describe('a service without a server that is up', () => {
+  async function explain(spec, secondSpec) {
+    const world = new World(objects(spec, [one, realServer('two', 'web', ['10.0.0.12'], secondSpec)]));
+    world.health.down(11, 12);
+    const groups = groupProblems(await world.pass().stats());
+    return groups.map(({ severity, reason, problems }) => `${severity} ${reason}: ${problems[0].message}`);
+  }
+
+  it('blames the checks if all servers fail them', async () => {
+    assert.match((await explain({}, {})).join('\n'), /^error ConnectTimeout: [^\n]*$/);
+  });
+
+  for (const drain of [{ state: 'Drained' }, { drainedAddresses: ['10.0.0.12'] }])
+    it(`names first the server that has ${JSON.stringify(drain)}`, async () => {
+      const [first, second] = await explain({}, drain);
+      assert.match(first, /^error NoneUp: .* 0 of 1 real servers are up; .* 10\.0\.0\.12 is drained\.$/);
+      assert.match(second, /^warning ConnectTimeout: 10\.0\.0\.11:80 fails/);
+    });
+});
+
+it('the ramp calls only a weight lower that is below the others', () => {
+  const owner = { kind: 'RealServer', namespace: 'default', name: 'web' };
+  const servers = [1067, 1047, 210].map((weight, at) => {
+    const server = {
+      key: { rip: `10.0.0.${at}` },
+      owner,
+      config: { weight },
+      connections: {},
+      isRamping: true,
+    };
+    return [`10.0.0.${at}:80`, server];
+  });
+  const realServers = new Map(servers);
+  const rows = describeServers('web', realServers, {
+    reconcile: {
+      desired: { services: new Map([['web', { realServers }]]) },
+      health: { memory: { services: new Map() } },
+    },
+    drains: new Map(),
+    failing: new Map(),
+    explainLoad: () => undefined,
+  });
+  assert.deepEqual(
+    rows.map(({ reason, message }) => [reason, /lower/.test(message)]),
+    [
+      ['SlowStart', false],
+      ['SlowStart', false],
+      ['SlowStart', true],
+    ],
   );
 });
