@@ -31,6 +31,18 @@ export const outcomeExceptions: readonly (Exception & { readonly setUp: string; 
     ground: 'corrected result',
     why: 'The drained director took the VIP, and refused all clients.',
   },
+  ...(
+    [
+      ['a drained master beside a backup that is cut off from the servers', { keepsNat: true }],
+      ['an upgraded backup that is cut off, beside a master whose checks are lost', { isServed: true }],
+    ] as const
+  ).map(([setUp, was]) => ({
+    setUp,
+    releases: [v070],
+    was,
+    ground: 'corrected result' as const,
+    why: 'A backup whose checks are dropped looks the same, and left all clients to a drained master, unlike 0.6.0.',
+  })),
   {
     setUp: 'a server that admits only clients, beside one that restarts',
     releases: [v070],

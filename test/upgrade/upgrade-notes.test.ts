@@ -25,7 +25,14 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   // test/unit/kernel/host-network/backend-choice.test.ts has the choices of each release.
   'neither has a firewall': [],
   emSign: [],
-  'reports `DirectorIsolated`, do not drain': ['a drained backup beside a master whose checks are lost'],
+  'reports `DirectorIsolated`, do not drain': [
+    'a drained backup beside a master whose checks are lost',
+    'a drained master beside a backup that is cut off from the servers',
+  ],
+  'and still serves': [
+    'an upgraded backup that is cut off, beside a master whose checks are lost',
+    'an upgrade that begins with a master whose checks are lost, beside a backup that is cut off',
+  ],
   'firewall rejects the director': ['a server that admits only clients, beside one that restarts'],
   'reports `OutsidePool`': ['a VIP that has left its pool'],
   'chain whose name begins': ['an allow-list named like a chain of kube-proxy'],

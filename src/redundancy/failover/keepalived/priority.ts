@@ -161,9 +161,15 @@ export function computeFaultPoints(fitness: Fitness): number {
   return loss + (isDrained ? drainedWeight : 0);
 }
 
-function limitPriority(sum: number, { serves, isDrained }: Fitness): number {
-  if (isDrained) return sum;
-  if (serves === 'Nobody') return Math.min(sum, maxIdlePriority);
+function limitPriority(sum: number, state: DirectorState): number {
+  const { serves, isDrained, isAllLost, standing } = state;
+  if (isDrained || (serves === 'Nobody' && isAllLost)) return sum;
+  if (serves === 'Nobody') {
+    // It lacks the links of all VIPs, but clients may still be routed to it. So its standing and faults keep their
+    // effect below the limit, and it stays above a director that has the lowest priority.
+    const points = standingWeights[standing] - standingWeights.Busy + computeFaultPoints(state);
+    return Math.min(sum, Math.max(2, maxIdlePriority + points));
+  }
   return serves === 'Unconfirmed' ? unconfirmedPriority : Math.max(sum, minServingPriority);
 }
 
