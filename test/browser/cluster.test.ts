@@ -45,7 +45,7 @@ it('the page of a cluster follows its objects, and says when the API server is g
   await page.getByRole('heading', { name: 'Conditions' }).waitFor();
   const text = await page.locator('main').innerText();
   assert.equal(text.split('No director serves it').length - 1, 1, text);
-  const remedy = (await page.locator('.remedy').innerText()).replace(/^Fix\s*/, '');
+  const remedy = (await page.locator('.remedy').first().innerText()).replace(/^Fix\s*/, '');
   assert.equal(text.split(remedy).length - 1, 1, text);
 
   const outage = environment.inProcess?.faults.add({}, { do: 'drop' });
