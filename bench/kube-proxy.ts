@@ -1,4 +1,4 @@
-/** Runs the real kube-proxy in the lab, with its default periods. */
+/** Runs the real kube-proxy in the lab or in a network namespace, with its default periods. */
 import { execFileSync, spawn } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runInLab, type LabHost } from '../test/lab/host.ts';
@@ -17,7 +17,7 @@ interface ProxyOptions extends ProxySetup {
   readonly node: string;
   /** @default the service account of a pod */
   readonly kubeconfig?: string;
-  /** @default the lab's own network namespace */
+  /** @default the network namespace of this process */
   readonly host?: LabHost;
 }
 
@@ -42,10 +42,11 @@ export async function startKubeProxy({
       ? []
       : [`--kubeconfig=${kubeconfig}`, '--kube-api-content-type=application/json']),
   ];
-  const ipsetRoot = ipset?.root ?? '';
   const env = {
-    PATH: `${ipsetRoot}/sbin:${ipsetRoot}/usr/sbin:${process.env['PATH']}`,
-    LD_LIBRARY_PATH: `${ipsetRoot}/usr/lib/x86_64-linux-gnu`,
+    ...(ipset !== undefined && {
+      PATH: `${ipset.root}/sbin:${ipset.root}/usr/sbin:${process.env['PATH']}`,
+      LD_LIBRARY_PATH: `${ipset.root}/usr/lib/x86_64-linux-gnu`,
+    }),
     // It is linked without the C library, which the lab's preloaded library needs.
     LD_PRELOAD: '',
   };

@@ -1,4 +1,5 @@
 /** `npm run bench`. README.md beside this file describes the parts and their flags. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -288,20 +289,41 @@ async function measureConnections(values: {
 }
 
 async function measurePackets(values: {
+  readonly bare?: boolean;
   readonly quick?: boolean;
   readonly product?: string;
   readonly against?: string;
 }): Promise<Report> {
+  if (process.getuid?.() !== 0)
+    throw new UsageError('"packets" needs root, because a user namespace cannot load so many rules at once.');
   const { against } = values;
-  const result = await benchmarkPackets(
-    [
-      ['today', path.resolve(values.product ?? (await buildProduct()).file)],
-      ...(against === undefined ? [] : [[against, buildRival(against).product] as const]),
+  const load = `${(os.loadavg()[0] ?? 0).toFixed(2)} on ${os.cpus().length} CPUs before the start`;
+  let kubeProxy: string | undefined;
+  let skipped = 'the comparisons with kube-proxy, because of --bare';
+  try {
+    kubeProxy = findKubeProxy(values);
+  } catch (error) {
+    skipped = `the comparisons with kube-proxy, because ${(error as Error).message}`;
+    console.error(`packets: skipping ${skipped}`);
+  }
+  const result = await benchmarkPackets({
+    products: [
+      { name: 'today', file: path.resolve(values.product ?? (await buildProduct()).file) },
+      ...(against === undefined ? [] : [{ name: against, file: buildRival(against).product }]),
     ],
-    values.quick === true,
-  );
-  const kernel = `${os.release()}, with DNAT in the place of IPVS`;
-  return { ...result, environment: { kernel, cpu: os.cpus()[0]?.model ?? os.arch() } };
+    kubeProxy,
+    senderProgram: await buildSender(),
+    isQuick: values.quick === true,
+  });
+  const environment = {
+    kernel: `${os.release()}, with DNAT in the place of IPVS, except in the rows of the lab`,
+    cpu: os.cpus()[0]?.model ?? os.arch(),
+    load,
+    ...(kubeProxy === undefined
+      ? { skipped }
+      : { 'kube-proxy': execFileSync(kubeProxy, ['--version'], { encoding: 'utf8' }).trim() }),
+  };
+  return { ...result, environment };
 }
 
 function print(report: Report, isJson: boolean | undefined): void {

@@ -51,7 +51,7 @@ export async function measurePacketCost(
     results.push(
       describe(
         what,
-        await time(senders, packets, options),
+        await timeSenders(senders, packets, options),
         options,
         isAsUsed ? sourceNatAims[packets] : undefined,
       ),
@@ -70,10 +70,10 @@ export async function measurePacketCost(
 }
 
 /** @returns the microseconds of each sender in each round. Disturbances only add time, so the fastest fifth counts. */
-async function time(
+export async function timeSenders(
   senders: readonly Sender[],
   packets: Packets,
-  { rounds }: BenchmarkOptions,
+  { rounds }: Pick<BenchmarkOptions, 'rounds'>,
 ): Promise<number[][]> {
   const samples = senders.map((): number[] => []);
   for (let round = 0; round < rounds; round++) {
@@ -104,7 +104,11 @@ function describe(
     : joinResults([today, compareWith(against.name, [{ ...ours, samples: released }])]);
 }
 
-async function startSender(site: Site, method: Method, { senderProgram }: BenchmarkOptions): Promise<Sender> {
+export async function startSender(
+  site: Site,
+  method: Method,
+  { senderProgram }: Pick<BenchmarkOptions, 'senderProgram'>,
+): Promise<Sender> {
   const {
     network: { client, director },
     server,

@@ -26,7 +26,9 @@ export interface Site {
 
 export const vipNetwork = '198.18.0.0/16';
 
-export const portOf = ({ isAsUsed }: Site, index: number): number => (isAsUsed ? 20_000 + index : 80);
+export const firstPort = 20_000;
+
+export const portOf = ({ isAsUsed }: Site, index: number): number => (isAsUsed ? firstPort + index : 80);
 
 export async function layOutSite(services: number, isAsUsed = false): Promise<Site> {
   const network = await layOutNetwork({ realServers: 1, directors: isAsUsed ? 2 : 1 });

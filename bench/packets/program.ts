@@ -2,36 +2,26 @@
  * `program.ts ROUNDS` reads contenders from its input, and prints the microseconds of a packet for each. It runs in a
  * network and mount namespace of its own.
  */
-import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LabHost } from '../../test/lab/host.ts';
 import { layOutNetwork } from '../../test/lab/network.ts';
-import { labCommand, labRoot } from '../../test/lab/root.ts';
 import { LabSockets } from '../../test/lab/sockets.ts';
 import { BatchSocket, writePacket } from '../connections/crowd.ts';
+import { firstPort } from '../forwarding/site.ts';
 import { summarize } from '../statistics.ts';
-import type { Rules } from './stand-in.ts';
-
-export interface Contender extends Rules {
-  readonly services: number;
-}
-
-/** Microseconds for a packet, in each round. */
-export type Times = Readonly<Record<'known' | 'new', number[]>>;
+import { useLabCommands } from './lab-commands.ts';
+import { checkPath, countArrivals, loadRules } from './path.ts';
+import type { Contender, Timed, Times } from './recording.ts';
 
 const [SYN, RST, ACK] = [0x02, 0x04, 0x10];
-const [firstVip, firstPort, clientAddress] = [0xc612_0001, 20_000, 0xc000_02c8];
+const [firstVip, clientAddress] = [0xc612_0001, 0xc000_02c8];
 /** In a pass, each of 1,000 services gets one packet. Few batches of this size are interrupted on a busy machine. */
 const [batchesPerPass, batchSize] = [40, 25];
 const perPass = batchesPerPass * batchSize;
 
-function iptables(host: LabHost, words: string, input = ''): Promise<string> {
-  const env = { XTABLES_LIBDIR: `${labRoot}/usr/lib/x86_64-linux-gnu/xtables` };
-  return host.check([...labCommand('xtables-nft-multi'), ...words.split(' ')], { env, input });
-}
-
-async function loadRules(host: LabHost, { services, nftables, policy, ...rules }: Contender): Promise<void> {
+async function setUpHost(host: LabHost, contender: Contender): Promise<void> {
+  const { services, policy } = contender;
   const marked = [...policy.matchAll(/fwmark .*/g)].map(([rule]) => `rule add pref 0 ${rule}`);
   const localLast = ['rule add pref 0 lookup local proto 76', 'rule del pref 0 lookup local proto kernel'];
   await host.ip([
@@ -41,22 +31,20 @@ async function loadRules(host: LabHost, { services, nftables, policy, ...rules }
     ),
     ...(marked.length > 0 ? [...marked, ...localLast] : []),
   ]);
-  await iptables(host, 'iptables-restore', rules.iptables);
-  writeFileSync('/run/rules.nft', nftables);
-  await host.check([...labCommand('nft'), '-f', '/run/rules.nft']);
+  await loadRules(host, contender);
   // The sender does not know the server's sequence numbers.
   await host.sysctl({ 'net/netfilter/nf_conntrack_tcp_be_liberal': 1 });
 }
 
 /** @returns a function that runs one round, and one that returns the times of all */
-async function prepare(contender: Contender): Promise<{ run(): void; finish(): Promise<Times> }> {
+async function prepare(contender: Contender): Promise<{ run(): void; finish(): Promise<Timed> }> {
   const { client, director, realServers, wires } = await layOutNetwork({ realServers: 1 });
   const [server] = realServers;
   if (server === undefined) throw new Error('the network has no real server');
   // With br_netfilter, the switches would add their own hooks to each packet.
   await wires.run(['sh', '-c', 'echo 0 >/proc/sys/net/bridge/bridge-nf-call-iptables']);
-  await loadRules(director, contender);
-  await iptables(client, 'iptables -t raw -A PREROUTING -j DROP');
+  await setUpHost(director, contender);
+  await client.check('iptables -t raw -A PREROUTING -j DROP'.split(' '));
   const socket = new BatchSocket(client);
   const pass = (first: number, flags: number): readonly number[] =>
     Array.from({ length: batchesPerPass }, (_, batch) => {
@@ -81,8 +69,7 @@ async function prepare(contender: Contender): Promise<{ run(): void; finish(): P
     pass(0, SYN);
     await sleep(100);
   }
-  const counted = `-A PREROUTING -s ${director.inside.ip4} -p tcp ! --tcp-flags RST RST -j DROP`;
-  await iptables(server, 'iptables-restore', `*raw\n${counted}\n-A PREROUTING -j DROP\nCOMMIT\n`);
+  await countArrivals(server, director.inside.ip4);
   sockets.close();
 
   const times: Times = { known: [], new: [] };
@@ -105,14 +92,14 @@ async function prepare(contender: Contender): Promise<{ run(): void; finish(): P
       times.new.push(time(open));
     },
     finish: async () => {
-      const arrived = Number.parseInt(await iptables(server, 'iptables -t raw -nvxL PREROUTING 1'), 10);
-      if (arrived < 0.99 * sent) throw new Error(`only ${arrived} of ${sent} packets arrived with SNAT`);
-      return times;
+      await checkPath(contender, { director, server }, { sent, opened: sent / 2 });
+      const { services, host, product } = contender;
+      return { services, host, ...(product !== undefined && { product }), ...times };
     },
   };
 }
 
-execFileSync('mount', ['-t', 'tmpfs', 'run', '/run']);
+useLabCommands();
 const sites = [];
 for (const contender of JSON.parse(readFileSync(0, 'utf8')) as Contender[])
   sites.push(await prepare(contender));

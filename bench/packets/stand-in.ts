@@ -3,11 +3,9 @@
  * whereas DNAT forwards it. So the rules of those chains move to hooks that the forwarded packet passes.
  */
 import { vipNetwork } from '../forwarding/site.ts';
-import { foreignNatRules, type Recording } from './recording.ts';
+import { foreignNatRules, serverAddress, type Rules } from './recording.ts';
 
-export type Rules = Pick<Recording, 'iptables' | 'nftables' | 'policy'>;
-
-const toServer = '-j DNAT --to-destination 198.51.100.11:80';
+const toServer = `-j DNAT --to-destination ${serverAddress}:80`;
 const balance = `-A PREROUTING -d ${vipNetwork} -p tcp ${toServer}`;
 
 function formatTables(tables: Readonly<Record<string, readonly string[]>>): string {
@@ -36,28 +34,43 @@ export function withoutIpvs({ iptables, nftables, policy }: Rules): Rules {
       ?.match(/^(?::[LK]|-A (?!FORWARD)).*/gm) ?? [];
   const move = (lines: readonly string[], from: string, to: string): readonly string[] =>
     lines.map((line) => line.replace(`-A ${from} `, `-A ${to} `));
-  const isOutput = (line: string): boolean => /^(?::|-A )(?:OUTPUT|LVS-HOLD)/.test(line);
   const [raw, filter] = [read('raw'), read('filter')];
+  const rawOutput = raw.filter((line) => line.startsWith('-A OUTPUT '));
   // The guard must see the VIP, and REJECT and `owner` are refused in the new hooks.
-  const input = filter.filter((line) => !isOutput(line));
   return {
     iptables: formatTables({
       raw,
       mangle: [
         ...read('mangle'),
-        ...move(input, 'INPUT', 'PREROUTING').map((line) => line.replace(/REJECT .*/, 'DROP')),
-        ...move(raw.filter(isOutput), 'OUTPUT', 'FORWARD').map((line) => line.replace(/LVS-\S+$/, 'ACCEPT')),
+        ...move(selectReachable(filter, 'INPUT'), 'INPUT', 'PREROUTING').map((line) =>
+          line.replace(/REJECT .*/, 'DROP'),
+        ),
+        ...move(rawOutput, 'OUTPUT', 'FORWARD').map((line) => line.replace(/LVS-\S+$/, 'ACCEPT')),
       ],
-      filter: move(filter.filter(isOutput), 'OUTPUT', 'FORWARD').map((line) =>
-        line.replace(/ -m owner (?:! )?--socket-exists/, ''),
+      filter: move(selectReachable(filter, 'OUTPUT'), 'OUTPUT', 'FORWARD').map((line) =>
+        translateWithoutIpvs(line).replace(/ -m owner (?:! )?--socket-exists/, ''),
       ),
       nat: [...read('nat').map(translateWithoutIpvs), balance],
     }),
     nftables: nftables
+      .replaceAll(/type filter hook forward .*/g, '')
+      .replaceAll('type filter hook input', 'type filter hook prerouting')
+      .replaceAll('type filter hook output', 'type filter hook forward')
       .replaceAll('ct status dnat accept', 'ct status snat accept')
-      .replaceAll('dnat to ip daddr', 'dnat to 198.51.100.11:80'),
+      // nft translates a port only after a match of the protocol.
+      .replaceAll(/(?<!l4proto.*)dnat to ip daddr/g, 'meta l4proto tcp $&')
+      .replaceAll('dnat to ip daddr', `dnat to ${serverAddress}:80`),
     policy,
   };
+}
+
+/** The lines of a chain, and of all chains that it leads to. */
+function selectReachable(lines: readonly string[], first: string): readonly string[] {
+  const byChain = Map.groupBy(lines, (line) => /^(?::|-A )(\S+)/.exec(line)?.[1]);
+  const chains = new Set([first]);
+  for (const chain of chains)
+    for (const line of byChain.get(chain) ?? []) chains.add(/ -[jg] (\S+)$/.exec(line)?.[1] ?? first);
+  return [...chains].flatMap((chain) => byChain.get(chain) ?? []);
 }
 
 function translateWithoutIpvs(line: string): string {
