@@ -27,6 +27,7 @@ export interface RouteMessage {
 
 /** Finds the problems in the routes of a manifest reading, regardless of the host on which the L7 switch runs. */
 export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): readonly RouteMessage[] {
+  if ([...reading.objects.values()].every(({ resource }) => isOnlyForDirector(resource))) return [];
   const resources = groupResources(reading.objects.values());
   const { rejections } = translateFolder({
     ...resources,
@@ -63,6 +64,15 @@ export function validateRoutes(reading: Pick<ManifestReading, 'objects'>): reado
       ),
     ),
   ].map((rejection) => describeRejection(rejection, reading.objects));
+}
+
+/** Whether an object matters to the L7 switch only through a route or an Ingress that names it. */
+function isOnlyForDirector({ kind, spec }: Resource): boolean {
+  return (
+    kind === 'AddressPool' ||
+    kind === 'VirtualService' ||
+    (kind === 'RealServer' && spec.virtualServiceRef !== undefined)
+  );
 }
 
 /**

@@ -53,6 +53,7 @@ import {
   type IngressClassResource,
   type IngressResource,
 } from './ingress/ingress.ts';
+import { markAsLarge } from './schema/compiled.ts';
 import { fields } from './schema/fields.ts';
 import {
   apiGroup,
@@ -311,6 +312,7 @@ function createReader<Kind extends string, Version extends string, KindScope ext
     // Controllers write the status, and a file exported with `kubectl get -o yaml` still contains it.
     status: z.record(z.string(), z.unknown()).nullish(),
   });
+  if (spec instanceof z.ZodObject && 'healthCheck' in spec.shape) markAsLarge(schema);
   return {
     versions,
     scope,

@@ -3,7 +3,7 @@
  * the set-ups that get them work.
  */
 import { listSharedServerWarnings, type NatEntry, type RealServerResource, type VirtualPort } from '#api';
-import { ipFamily, objectKey } from '#base';
+import { ipFamily, objectKey, type IpAddress } from '#base';
 import { formatAddressAndPort } from '#ipvs/pure';
 import { findCheckAndPorts } from '../checks/check-advice.ts';
 import { targetPortsWithoutPod } from '../real-servers/static-slices.ts';
@@ -25,9 +25,12 @@ export function warnOfSharedServers(
   desired: DesiredState,
   services: ReadonlyMap<string, ServicePods> = new Map(),
 ): readonly Omit<Rejection, 'severity'>[] {
-  const servers = groupServers(desired);
+  const servers = groupServers(
+    desired.accepted.realServers.filter(({ spec }) => spec.addresses === undefined),
+  );
+  const repeatedAddresses = findRepeatedAddresses(desired);
   const entries = [...desired.acceptedServices.plans].flatMap(([name, plan]) => [
-    ...listAddressEntries(plan, desired),
+    ...(repeatedAddresses.size === 0 ? [] : listAddressEntries(plan, desired, repeatedAddresses)),
     ...(servers.get(name) ?? []).flatMap((server) => listPodEntries(plan, server, services)),
   ]);
   return listSharedServerWarnings(entries).map(({ owner, ...problem }) => ({
@@ -37,14 +40,28 @@ export function warnOfSharedServers(
   }));
 }
 
-/** Lists each pair of a virtual port and a NAT server that is given by its address. */
+/**
+ * Returns the addresses of the servers to which more than one virtual port leads. Most servers have only one, and need
+ * no entry.
+ */
+function findRepeatedAddresses(desired: DesiredState): ReadonlySet<IpAddress> {
+  const [seen, repeated] = [new Set<IpAddress>(), new Set<IpAddress>()];
+  for (const { services } of desired.acceptedServices.plans.values())
+    for (const { key: name, claims } of services)
+      for (const { key } of desired.services.get(name)?.realServers.values() ?? [])
+        (claims.length > 1 || seen.has(key.rip) ? repeated : seen).add(key.rip);
+  return repeated;
+}
+
+/** Lists each pair of a virtual port and a NAT server that has one of these addresses. */
 function listAddressEntries(
   { owner, services }: VirtualServicePlan,
   desired: DesiredState,
+  addresses: ReadonlySet<IpAddress>,
 ): readonly NatEntry[] {
   return services.flatMap(({ key: name, claims }) =>
     [...(desired.services.get(name)?.realServers.values() ?? [])]
-      .filter(({ config, isSorry }) => config.forwarding === 'NAT' && !isSorry)
+      .filter(({ key, config, isSorry }) => addresses.has(key.rip) && config.forwarding === 'NAT' && !isSorry)
       .flatMap(({ key }) =>
         claims.map(({ vip, protocol, port }) => {
           const serverLabel = formatAddressAndPort(key.rip, key.port || port);
@@ -101,13 +118,17 @@ const protocolChecks = ['http', 'https', 'grpc', 'smtp', 'dns'] as const;
  * gets no clients, and only the user knows whether all of them speak it.
  */
 export function warnOfMultiPortChecks(desired: DesiredState): readonly Omit<Rejection, 'severity'>[] {
-  const servers = groupServers(desired);
+  const plans = [...desired.acceptedServices.plans].filter(
+    ([, { resource }]) => resource.spec.ports.length > 1,
+  );
+  if (plans.length === 0) return [];
+  const servers = groupServers(desired.accepted.realServers);
   const warnedServices = new Set(
     desired.rejections.flatMap(({ object, reason }) =>
       reason === 'HealthCheckPort' ? objectKey(object) : [],
     ),
   );
-  return [...desired.acceptedServices.plans].flatMap(([name, { owner, resource }]) => {
+  return plans.flatMap(([name, { owner, resource }]) => {
     const specs = servers.get(name)?.map(({ spec }) => spec) ?? [{}];
     for (const { check, ports } of warnedServices.has(name)
       ? []
@@ -129,8 +150,10 @@ export function warnOfMultiPortChecks(desired: DesiredState): readonly Omit<Reje
   });
 }
 
-function groupServers({ accepted }: DesiredState): ReadonlyMap<string, readonly RealServerResource[]> {
-  return Map.groupBy(accepted.realServers, ({ metadata: { namespace }, spec }) =>
+function groupServers(
+  realServers: readonly RealServerResource[],
+): ReadonlyMap<string, readonly RealServerResource[]> {
+  return Map.groupBy(realServers, ({ metadata: { namespace }, spec }) =>
     objectKey({ namespace, name: spec.virtualServiceRef?.name ?? '' }),
   );
 }

@@ -357,14 +357,15 @@ function buildEntries(admitted: readonly AdmittedSlice[], context: JoinContext):
     for (const { slice, ports, markServicePort, endpoints } of admitted) {
       const port = markServicePort ?? ports.find(({ virtual }) => virtual === service.ports[0])?.port;
       if (port === undefined) continue;
-      for (const { endpoint, rip, ...destination } of endpoints) {
+      for (const { endpoint, rip, host, isDirect } of endpoints) {
         if (!takesOtherFamily && ipFamily(endpoint.address) !== service.family) continue;
         const key = { rip, port };
         entries.push({
           service,
           key: formatRealServerKey(key),
           realServer: servers.make(key, endpoint, {
-            ...destination,
+            host,
+            isDirect,
             port: healthCheckPortOf(port, ports),
             vip: service.vip,
           }),

@@ -109,7 +109,7 @@ export class RealServerBuilder {
   make(
     key: DesiredRealServer['key'],
     endpoint: Endpoint,
-    { isDirect, host = key.rip, ...checkTarget }: CheckTarget,
+    { isDirect, host = key.rip, port, vip }: CheckTarget,
   ): DesiredRealServer {
     const { owner, resource, healthCheck, deliversToNodes: isNode, hostContext } = this.#context;
     // A pod on the host network does not own its address.
@@ -141,7 +141,7 @@ export class RealServerBuilder {
       check:
         healthCheck === undefined
           ? undefined
-          : buildServerCheck(healthCheck, { rip: host, isNode, ...checkTarget }, hostContext.caches),
+          : buildServerCheck(healthCheck, { rip: host, isNode, port, vip }, hostContext.caches),
       ...(healthCheck !== undefined && isPod ? { checksOwnPod: true } : {}),
       ...(endpoint.podUID !== undefined && { isPod: true }),
       isSorry: false,
