@@ -216,6 +216,27 @@ describe('the page', () => {
       assert.deepEqual(await measure(), before);
     });
 
+  it('compares a weight with the configured one only if the weights have that scale', async (t) => {
+    const withWeights = (number: number, weights: number[]) => {
+      const service = makeService(number, 3);
+      return {
+        ...service,
+        realServers: service.realServers.map((row, at) => ({ ...row, weight: weights[at] })),
+      };
+    };
+    const { page } = await show(t, () => ({
+      services: [withWeights(0, [17, 2, 0]), withWeights(1, [100, 100, 40])],
+    }));
+    assert.deepEqual(await page.locator('td.weight').allTextContents(), [
+      '17',
+      '2',
+      '0of 100',
+      '100',
+      '100',
+      '40of 100',
+    ]);
+  });
+
   it('spends little room on saying that all is well', async (t) => {
     const { page } = await show(t, () => ({ services: services.slice(0, 3) }));
     await page.getByText('No problems').waitFor();

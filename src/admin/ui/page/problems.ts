@@ -23,14 +23,14 @@ export function problemStrip(view: PageView, route: PageRoute): ComponentChildre
     total === 0
       ? badge('Ready', route.search ? 'No problem matches the search' : 'No problems')
       : h('a', { href: problemsLink }, describeLink(view));
-  const events = view.events
+  // Each director reports the same change of a server.
+  const eventsByText = Map.groupBy(view.events, ({ service, object = service, message }) =>
+    joinParts(object && formatName(object), message),
+  );
+  const events = [...eventsByText]
     .slice(0, 2)
-    .map(({ at, object, message }) =>
-      el(
-        'p.event',
-        el('span', `${formatAge(at, view.nowMs)} ago`),
-        joinParts(object && formatName(object), message),
-      ),
+    .map(([text, [newest]]) =>
+      el('p.event', el('span', newest && `${formatAge(newest.at, view.nowMs)} ago`), text),
     );
   return h(
     'section',

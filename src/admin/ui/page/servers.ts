@@ -33,6 +33,10 @@ export function serverTable(view: PageView, service: ServiceView, isDetailed: bo
   }
   const highestRate = maxValueOf(...items.map(({ history }) => history.rate));
   const rowLabelOf = createRowLabeller(service);
+  // A weight policy, a ramp or a shared weight scales all weights, so that the configured ones are no measure for them.
+  const isUnscaled = items.some(
+    ({ weight, configuredWeight }) => Boolean(weight) && weight === configuredWeight,
+  );
   const inDetail = (column: Column<ServerView>): Column<ServerView>[] => (isDetailed ? [column] : []);
   // Each column is a tuple of its title, its CSS class, and a function that renders a cell.
   return table(items, [
@@ -65,7 +69,7 @@ export function serverTable(view: PageView, service: ServiceView, isDetailed: bo
       'picture states',
       ({ history }) => stateTimeline(view, history),
     ],
-    ['Weight', 'number weight', describeWeight],
+    ['Weight', 'number weight', (server) => describeWeight(server, isUnscaled)],
     ['Active', 'number active', ({ traffic }) => formatFigure(traffic?.activeConnections)],
     ...inDetail(['Inactive', 'number inactive', ({ traffic }) => formatFigure(traffic?.inactiveConnections)]),
     ['Conn/s', 'number rate', ({ traffic }) => formatFigure(traffic?.connectionsPerSecond)],
@@ -79,8 +83,11 @@ function stateBadge({ state, isFailingClients }: ServerView): ComponentChildren 
   return isFailingClients === true ? badge('Failing', 'Clients fail') : badge(state);
 }
 
-function describeWeight({ weight, configuredWeight = weight }: ServerView): ComponentChildren {
-  const isLowered = (weight ?? 0) < (configuredWeight ?? 0);
+function describeWeight(
+  { weight, configuredWeight = weight }: ServerView,
+  isUnscaled: boolean,
+): ComponentChildren {
+  const isLowered = (isUnscaled || !weight) && (weight ?? 0) < (configuredWeight ?? 0);
   return [el('span', formatFigure(weight)), isLowered && el('small', `of ${formatFigure(configuredWeight)}`)];
 }
 
