@@ -280,8 +280,8 @@ switch:
   # Maximum number of client connections per pod. Further ones are queued. Each can use 95 KiB of HAProxy's
   # memory and needs two file descriptors, so raise its memory limit along with this.
   maxConnections: 8000
-  # Maximum number of connections from one address per pod. Further ones are rejected. It applies to Gateways with DR or
-  # TUN. Other Gateways see only the addresses of directors, which may use all of maxConnections. With 0, it is nine
+  # Maximum number of connections from one address per pod. Further ones are rejected. It applies to Gateways without
+  # SNAT. Other Gateways see only the addresses of directors, which may use all of maxConnections. With 0, it is nine
   # tenths of maxConnections, and at least 2,000.
   maxConnectionsPerClient: 0
   # Quotas that differ from the defaults in docs/http/routing.md, such as { namespace: { conditions: 500 } }.

@@ -35,8 +35,10 @@ function shell(host: LabHost, line: string): string[] {
     .replace('203.0.113.1/24', host === network.director ? '$&' : '203.0.113.2/24')
     .replaceAll(etc, folder)
     .replace(/^(?:\/usr\/bin\/)?lvs-operator /, `exec ${process.execPath} ${productFile} `);
-  const script = `mount --bind ${state} /var/lib || exit\n${command}`;
-  return ['unshare', '--mount', 'bash', '-c', script];
+  // A director shows the address of a peer that has its own host name, which no reader's hosts do.
+  const name = host === network.director ? 'lb-1' : 'lb-2';
+  const script = `mount --bind ${state} /var/lib && echo ${name} >/proc/sys/kernel/hostname || exit\n${command}`;
+  return ['unshare', '--mount', '--uts', 'bash', '-c', script];
 }
 
 /** A reader repeats a command until the programs have started. Waiting is free in the lab, and starting programs is not. */
