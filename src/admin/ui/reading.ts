@@ -4,10 +4,12 @@
  */
 import type { ObjectRef } from '#api';
 import {
+  groupProblems,
   isMeantToServe,
   sumRealServers,
   sumTraffic,
   type Overview,
+  type ProblemGroup,
   type RealServerOverview,
   type ServiceOverview,
   type SummedRealServer,
@@ -18,6 +20,8 @@ import type { ServerHistory, ServerState, TrafficHistory } from './view.ts';
 
 export interface IndexedOverview {
   readonly overview: Overview;
+  /** The problems, grouped as `status` shows them. */
+  readonly causes: readonly ProblemGroup[];
   /** By id. The order does not depend on their states, so that nothing moves while the user reads. */
   readonly services: ReadonlyMap<string, ServiceEntry>;
   readonly traffic: Traffic | undefined;
@@ -75,6 +79,7 @@ export function indexOverview(overview: Overview): IndexedOverview {
     );
   return {
     overview: { ...overview, services: [] },
+    causes: groupProblems(overview),
     services: new Map(entries.map((entry) => [entry.id, entry])),
     traffic: sumTraffic(overview.services.map(({ traffic }) => traffic)),
   };

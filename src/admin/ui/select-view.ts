@@ -6,7 +6,6 @@ import type { ObjectRef } from '#api';
 import { tryParseIpAddress, withoutZeroPort } from '#base';
 import {
   describeServingProof,
-  groupProblems,
   isMeantToServe,
   type DirectorOverview,
   type ProblemGroup,
@@ -46,7 +45,7 @@ const maxCards = 6;
  */
 export function selectView(state: LiveState, query: URLSearchParams): PageView {
   const { indexedOverview: indexed, history, ...rest } = state;
-  const { overview } = indexed;
+  const { overview, causes } = indexed;
   const openId = query.get('service');
   const words = (query.get('search') ?? '').toLowerCase().split(/\s+/).filter(Boolean);
   const page = Number(query.get('page'));
@@ -59,7 +58,6 @@ export function selectView(state: LiveState, query: URLSearchParams): PageView {
     [service, object].some((ref) => ref !== undefined && ids.has(idOf(ref)));
   const isShown = (problem: ReportedProblem): boolean =>
     concernsShownService(problem) || (openId === null && hasWords(words, () => searchTextOfProblem(problem)));
-  const causes = groupProblems(overview);
   const tab = openId === null ? (query.get('tab') ?? 'services') : 'service';
   const requestedLayout = query.get('layout') ?? (entries.length > maxCards ? 'table' : 'cards');
   const layout = requestedLayout === 'table' && tab !== 'service' ? 'table' : 'cards';
@@ -127,12 +125,12 @@ function viewProblems(
   },
 ): PageView['problems'] {
   const isOnTop = tab !== 'problems' && tab !== 'service';
-  const groups = causes
-    .map(({ reason, severity, problems, effects }) => ({
-      cause: { reason, severity },
-      members: [...problems, ...effects].filter(isShown),
-    }))
-    .filter(({ members }) => members.length > 0);
+  const groups = causes.flatMap(({ reason, problems, effects }) => {
+    const members = [...problems, ...effects].filter(isShown);
+    // What is an error for one service may be only a warning for the one that is shown.
+    const severity = members.some((member) => member.severity === 'error') ? 'error' : 'warning';
+    return members.length === 0 ? [] : { cause: { reason, severity } as const, members };
+  });
   const listed = groups.flatMap(({ cause, members }) =>
     (isOnTop ? members.slice(0, 1) : members).map((problem) => ({
       problem,

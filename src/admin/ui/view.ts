@@ -52,7 +52,7 @@ export interface ServiceView extends Omit<ServiceOverview, 'realServers'> {
 }
 
 export interface ProblemView extends ReportedProblem {
-  /** The group under which `status` lists the problem: the reason of its cause, and the worst severity in the group. */
+  /** The group under which `status` lists the problem: the reason of its cause, and the worst severity that is shown. */
   readonly cause: Pick<ProblemGroup, 'reason' | 'severity'>;
   /** In the list of the most urgent problems, the number of others with this cause, which are left out. */
   readonly omittedCount: number;

@@ -20,7 +20,7 @@ export const serverReasons = [
       [
         ['NoneUp', 'QuorumLost', 'SorryServer'],
         'Too few servers pass their health check.',
-        'Restore the failing real servers, or correct the health check.',
+        'Restore the failing real servers, correct the health check, or undrain a server that is drained.',
       ],
       [
         ['EndpointsNotStored', 'WriteRefused'],

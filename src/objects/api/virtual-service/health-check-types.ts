@@ -140,10 +140,12 @@ const httpFields = {
 
 /** People write these inside the type of a check, because a Kubernetes probe has its port there. */
 const misplacedFieldHints = Object.fromEntries(
-  ['port', 'intervalSeconds', 'timeoutSeconds', 'successThreshold', 'failureThreshold'].map((name) => [
-    name,
-    `belongs one level up; write it as healthCheck.${name}, beside the type of the check`,
-  ]),
+  ['port', 'intervalSeconds', 'timeoutSeconds', 'successThreshold', 'failureThreshold'].flatMap((field) =>
+    [field, field.replace('Seconds', '')].map((name) => [
+      name,
+      `belongs one level up; write it as healthCheck.${field}, beside the type of the check`,
+    ]),
+  ),
 );
 
 const checkFields = <Shape extends z.ZodRawShape>(shape: Shape) => fields(shape, misplacedFieldHints);

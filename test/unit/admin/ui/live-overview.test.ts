@@ -208,6 +208,25 @@ describe('a view', () => {
     assert.deepEqual([view.totals.problems, view.problems.causeCount], [2, 2]);
   });
 
+  it('takes a shortage for a cause of its own if servers are drained, as `status` does', async () => {
+    const [drained, failing] = many(2, 2);
+    const services = [{ ...drained, counts: { total: 2, serving: 0, failing: 1, draining: 1 } }, failing];
+    const check = { severity: 'warning', reason: 'ConnectionRefused', directors: ['node-a'] };
+    const problems = services.flatMap((service) => [
+      { ...makeProblem(service), reason: service === failing ? 'QuorumLost' : 'NoneUp' },
+      { ...makeProblem(service), ...check },
+    ]);
+    const causesOf = async (query: string) =>
+      (await look(services, query, { problems })).problems.items.map(
+        ({ cause }) => `${cause.severity} ${cause.reason}`,
+      );
+    assert.deepEqual(await causesOf(''), ['error NoneUp', 'error ConnectionRefused']);
+    assert.deepEqual(await causesOf('service=VirtualService/default/service-0'), [
+      'error NoneUp',
+      'warning ConnectionRefused',
+    ]);
+  });
+
   it('has only the problems of the open service', async () => {
     const services = many(5, 1);
     const parts = { problems: services.map(makeProblem) };
