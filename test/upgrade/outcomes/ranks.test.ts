@@ -156,3 +156,52 @@ compareOutcomes('VIPs on an interface without a link, which are routed to a gate
     return { processes: pair, observe };
   },
 });
+
+compareOutcomes(
+  'directors that both lack a link and their checks, of which the master then loses a service',
+  {
+    releases,
+    right: { isServed: true, isServedAfterLoss: true },
+    setUp: async (program, context) => {
+      const { network, watch, isServed } = await layOutHosts(context, 2, 5);
+      const rips = network.realServers.map(({ rip4 }) => rip4);
+      const vips = [0, 1, 2, 3].map((index) => network.vip4(index));
+      for (const [index, host] of network.directors.entries())
+        await host.ip([
+          `link add eth2 up type veth peer name ${host.name}-eth2`,
+          `address add 198.18.0.${index + 1}/24 dev eth2`,
+        ]);
+      const serve = (name: string, vip: string, servers: string[], check = { none: {} }) => [
+        virtualService(name, vip, { healthCheck: check, forwarding: { sourceNAT: true } }),
+        realServer(name, servers),
+      ];
+      const objects = file(
+        objectText('AddressPool', 'lab', {
+          ...clusterPool,
+          addresses: [...vips, '198.18.0.10'],
+          announce: { l2: {} },
+        }),
+        ...serve('web', vips[0], rips.slice(0, 3), { tcp: {} }),
+        ...serve('api', vips[1], rips.slice(0, 3), { tcp: {} }),
+        ...serve('mail', vips[2], [rips[3]]),
+        ...serve('wiki', vips[3], [rips[4]]),
+        ...serve('unplugged', '198.18.0.10', [rips[4]]),
+      );
+      const pair = await startPair(network, { 'all.yaml': objects }, {}, program);
+      await sleep(30_000);
+      for (const host of network.realServers.slice(0, 3))
+        await host.ip(['rule add ipproto tcp sport 80 blackhole']);
+      const observe = async () => {
+        await sleep(70_000);
+        const master = await watch.untilOwned(vips[2]);
+        const wasServed = await isServed(vips[2]);
+        await master.ip([`route add unreachable ${rips[3]}`]);
+        await sleep(30_000);
+        const isServedAfterLoss = await isServed(vips[2]);
+        await master.ip([`route del unreachable ${rips[3]}`]);
+        return { isServed: wasServed, isServedAfterLoss };
+      };
+      return { processes: pair, observe };
+    },
+  },
+);

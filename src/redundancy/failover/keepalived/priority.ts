@@ -26,8 +26,8 @@ export const faultWeight = -254;
 
 /**
  * The limits of the priority for the three values of `Fitness.serves`: `Somebody`, `Unconfirmed` and `Nobody`. Faults
- * add up, so without these limits a director with several faults would rank below one that serves no client. The limits
- * apply before the bonus of a preferred director.
+ * add up, so without these limits a director with several faults would rank below one that serves no client. The bonus
+ * of a preferred director is added to `maxIdlePriority`.
  */
 const minServingPriority = 22;
 const unconfirmedPriority = 21;
@@ -140,7 +140,11 @@ export function rankDirector(state: DirectorState): VrrpRank {
   const keepalivedPoints = linkPoints + (hasHeartbeat ? 0 : noHeartbeatWeight);
   const sum = basePriority + computeFaultPoints(state) + standingWeights[standing] + keepalivedPoints;
   const hasBonus = preference !== undefined && standing !== 'Distant' && state.serves !== 'Unconfirmed';
-  const priority = limitPriority(sum, state) + (hasBonus ? preferredWeight : 0);
+  const bonus = hasBonus ? preferredWeight : 0;
+  const priority =
+    state.serves === 'Somebody' && !state.isDrained
+      ? raiseLowPriority(sum + bonus)
+      : limitPriority(sum, state) + bonus;
   return {
     weight: priority - basePriority - keepalivedPoints - (preference === 'Home' ? preferredWeight : 0),
     priority: Math.max(1, priority),
@@ -161,16 +165,24 @@ export function computeFaultPoints(fitness: Fitness): number {
   return loss + (isDrained ? drainedWeight : 0);
 }
 
+/**
+ * Moves the priorities from 1 to 36 into the range from `minServingPriority` to 36. Two directors that differ by one
+ * lost service or another fault still differ afterwards, so the one with fewer faults wins.
+ */
+function raiseLowPriority(priority: number): number {
+  return Math.max(priority, minServingPriority + Math.floor(((Math.max(1, priority) - 1) * 2) / 5));
+}
+
+/** Returns the priority of a director that is drained, or is not known to serve any client. */
 function limitPriority(sum: number, state: DirectorState): number {
   const { serves, isDrained, isAllLost, standing } = state;
-  if (isDrained || (serves === 'Nobody' && isAllLost)) return sum;
-  if (serves === 'Nobody') {
-    // It lacks the links of all VIPs, but clients may still be routed to it. So its standing and faults keep their
-    // effect below the limit, and it stays above a director that has the lowest priority.
-    const points = standingWeights[standing] - standingWeights.Busy + computeFaultPoints(state);
-    return Math.min(sum, Math.max(2, maxIdlePriority + points));
-  }
-  return serves === 'Unconfirmed' ? unconfirmedPriority : Math.max(sum, minServingPriority);
+  if (isDrained) return sum;
+  if (serves === 'Unconfirmed') return unconfirmedPriority;
+  if (isAllLost) return sum;
+  // It lacks the links of all VIPs, but clients may still be routed to it. So its standing and faults keep their effect
+  // below the limit, and it stays above a director that has the lowest priority.
+  const points = standingWeights[standing] - standingWeights.Busy + computeFaultPoints(state);
+  return Math.min(sum, Math.max(2, maxIdlePriority + points));
 }
 
 /** Names the faults, the worst first. A preference matters only among equally healthy directors. */

@@ -126,7 +126,7 @@ onEveryServer('Ready of a VirtualService with two directors', (environment) => {
     );
     const messageOf = async (name) => (await rig.status(name)).conditions[0].message;
     await time.until('the drain is named', async () => / replica is drained\./.test(await messageOf('near')));
-    assert.doesNotMatch(await messageOf('far'), /is drained/);
+    assert.doesNotMatch(await messageOf('far'), /replica/);
     const { realServers, serving } = (await rig.status('near')).counts;
     assert.deepEqual({ realServers, serving }, { realServers: 2, serving: 1 });
     await rig.client.mergePatch(realServerType, key, { spec: { drainedAddresses: null } });

@@ -92,6 +92,12 @@ describe('the ranking of directors', () => {
     [{ servers: 'sorry' }, 64, 'lost 12 services'],
     [{ links: 'eth0 !eth1' }, 57, 'no link on eth1'],
     [{ process: 'isolated' }, 48, 'isolated'],
+    [{ process: 'isolated', links: 'eth0 !eth1' }, 24, 'isolated, no link on eth1'],
+    [
+      { process: 'isolated', links: 'eth0 !eth1', servers: 1, role: 'busy master' },
+      23,
+      'isolated, no link on eth1, lost 1 service',
+    ],
     [{ process: 'isolated', servers: 'silent' }, 21, 'isolated, no server confirmed'],
     [{ links: '!eth1 !eth2' }, 15, 'no link on eth1 and eth2'],
     [{ links: '!eth1', servers: 1, role: 'busy master' }, 10, 'no link on eth1, lost 1 service'],
