@@ -5,7 +5,7 @@ import {
   virtualServiceKeyOf,
   type DirectorStatus,
 } from '#api';
-import { formatCount, withoutZeroPort } from '#base';
+import { formatShortList, withoutZeroPort } from '#base';
 import { isSwitchServer } from '#cluster';
 import type { ReportedProblem, RealServerOverview } from '#overview';
 import { findCondition, problemOf, warningsOf } from './findings.ts';
@@ -94,7 +94,7 @@ export function problemsOfChecks(
     const { reason = 'Failing', cause = reason } = failed[0] ?? {};
     const servers = [...new Set(failed.map((failure) => withoutZeroPort(failure.realServer)))];
     const directors = [...new Set(failed.map(({ director }) => director))];
-    const message = `The health check of ${formatShortList(servers)} fails on ${formatShortList(directors)}: ${cause}.`;
+    const message = `The health check of ${formatShortList(servers, 3)} fails on ${formatShortList(directors, 3)}: ${cause}.`;
     return { severity, object, directors, reason, message, since: failed[0]?.since };
   });
 }
@@ -121,9 +121,4 @@ export function warningsOfRealServer(realServer: RealServerRecord): readonly Rep
     ...(misconfigured === undefined ? [] : [problemOf('warning', object, misconfigured)]),
     ...warningsOf(object, realServer.status.conditions),
   ];
-}
-
-function formatShortList(names: readonly string[]): string {
-  const more = names.length > 3 ? ` and ${formatCount(names.length - 3, 'other')}` : '';
-  return `${names.slice(0, 3).join(', ')}${more}`;
 }

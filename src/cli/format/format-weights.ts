@@ -6,7 +6,7 @@ import {
   type RealServerResource,
   type VirtualServiceResource,
 } from '#api';
-import { objectKey } from '#base';
+import { formatShortList, objectKey } from '#base';
 import type { ExplainedServer, WeightsExplanation } from '#weight-pools';
 import { weightReasons } from '#weight';
 import { wrapText, pageWidth } from '../fold-text.ts';
@@ -121,13 +121,9 @@ function formatDirectors({ directors, policy }: WeightsExplanation): string {
   const failures = directors.flatMap(({ name, failure }) =>
     failure === undefined ? [] : [`${name} fails: ${failure}`],
   );
-  const reporting = working.length === 0 ? 'no director reports them' : `from ${formatShortList(working)}`;
+  const reporting =
+    working.length === 0 ? 'no director reports them' : `from ${formatShortList(working, maxNames)}`;
   return [reporting, ...failures.slice(0, maxNames)].join('; ');
-}
-
-function formatShortList(names: readonly string[]): string {
-  const more = names.length - maxNames;
-  return more > 0 ? `${names.slice(0, maxNames).join(', ')} and ${more} more` : names.join(', ');
 }
 
 const maxNames = 5;

@@ -22,6 +22,15 @@ async function isEchoing(socket: Socket): Promise<boolean> {
   return Promise.race([once(socket, 'data').then(Boolean, () => false), sleep(8000, false)]);
 }
 
+/** Gives each director an interface in 198.18.0.0/24 that has no link, because its peer stays down. */
+async function addUnpluggedInterfaces({ directors }): Promise<void> {
+  for (const [index, host] of directors.entries())
+    await host.ip([
+      `link add eth2 up type veth peer name ${host.name}-eth2`,
+      `address add 198.18.0.${index + 1}/24 dev eth2`,
+    ]);
+}
+
 /** Two directors have a service with NAT and one with SNAT, on three servers that echo. */
 async function startSite(program, context) {
   const { network, sockets, watch, isServed } = await layOutHosts(context, 2, 3);
@@ -129,11 +138,7 @@ compareOutcomes('VIPs on an interface without a link, which are routed to a gate
     const { network, watch, isServed } = await layOutHosts(context, 2);
     const [vips, gateway] = [['198.18.0.10', '198.18.0.11'], '192.0.2.9'];
     const rips = network.realServers.map(({ rip4 }) => rip4);
-    for (const [index, host] of network.directors.entries())
-      await host.ip([
-        `link add eth2 up type veth peer name ${host.name}-eth2`,
-        `address add 198.18.0.${index + 1}/24 dev eth2`,
-      ]);
+    await addUnpluggedInterfaces(network);
     await network.client.ip([`route add 198.18.0.0/24 via ${gateway}`]);
     const objects = file(
       objectText('AddressPool', 'lab', { ...clusterPool, addresses: vips, announce: { l2: {} } }),
@@ -166,11 +171,7 @@ compareOutcomes(
       const { network, watch, isServed } = await layOutHosts(context, 2, 5);
       const rips = network.realServers.map(({ rip4 }) => rip4);
       const vips = [0, 1, 2, 3].map((index) => network.vip4(index));
-      for (const [index, host] of network.directors.entries())
-        await host.ip([
-          `link add eth2 up type veth peer name ${host.name}-eth2`,
-          `address add 198.18.0.${index + 1}/24 dev eth2`,
-        ]);
+      await addUnpluggedInterfaces(network);
       const serve = (name: string, vip: string, servers: string[], check = { none: {} }) => [
         virtualService(name, vip, { healthCheck: check, forwarding: { sourceNAT: true } }),
         realServer(name, servers),
