@@ -58,8 +58,9 @@ export function gatewayText(
   name: string,
   addresses: readonly string[],
   listeners: readonly unknown[],
+  more: Readonly<Record<string, unknown>> = {},
 ): string {
-  const spec = { addresses: addresses.map((value) => ({ value })), listeners };
+  const spec = { addresses: addresses.map((value) => ({ value })), listeners, ...more };
   return foreignText(gatewayApi, 'Gateway', name, { spec });
 }
 

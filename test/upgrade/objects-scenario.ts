@@ -3,6 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { apiGroup } from '#api';
 import {
   addressPoolType,
+  balancingPolicyType,
   directorLabel,
   directorType,
   endpointSliceType,
@@ -19,7 +20,7 @@ import type { Environment } from '../apiserver/environment.ts';
 import { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { until } from '../support/until.ts';
 import { addressesOf, exportObjects, hasDrainingPod, nameOf, tenants } from './objects-summary.ts';
-import { releases, type Release } from './releases.ts';
+import { isNewerThan, type Release } from './releases.ts';
 
 const ports = [{ name: 'http', port: 80 }];
 const pool = (ipv4: string) => ({
@@ -82,7 +83,7 @@ export async function populate(environment: Environment, release: Release): Prom
     await addService(shop, 'reports', { weightPolicy: { type: 'CapacityEstimate', metrics } }, pods);
     await addService(shop, 'ssh', { ports: [{ port: 22 }] }, { addresses: ['198.51.100.2'] });
   } else await addServiceAndGateway(shop);
-  if (releases.indexOf(release) >= releases.indexOf('6caaf15')) {
+  if (isNewerThan(release, '553a870')) {
     const spec = { addresses: [{ ip: '192.0.2.19' }], ports: [{ port: 80, targetPort: 8080 }] };
     await addService(shop, 'standby', spec, statics);
     await shop.createPod('sorry', '10.244.0.9', { app: 'sorry' });
@@ -90,6 +91,16 @@ export async function populate(environment: Environment, release: Release): Prom
     await shop.create(realServerType, 'sorry', {
       spec: { virtualServiceRef: { name: 'standby' }, ...backup },
     });
+  }
+  if (isNewerThan(release, 'd481414')) {
+    const spec = {
+      addresses: ['198.51.100.2'],
+      announce: { node: { ports: [80, 5432] } },
+      namespaces: ['shop'],
+    };
+    await shop.create(addressPoolType, 'node', { spec });
+    await addService(shop, 'on-node', { addresses: [{ pool: 'node' }] }, pods);
+    await addGatewayBehindProxy(shop);
   }
 
   // A pool that has shrunk, an edit that is refused, and a drain under way.
@@ -148,6 +159,23 @@ async function addServiceAndGateway(shop: ClusterObjects): Promise<void> {
   await shop.create(tcpRouteType, 'db', { spec: { parentRefs: [{ name: 'edge' }], rules } });
   await until('the Gateway has its address', async () =>
     JSON.stringify((await shop.get(gatewayType, 'edge'))['status']).includes('192.0.2.'),
+  );
+}
+
+async function addGatewayBehindProxy(shop: ClusterObjects): Promise<void> {
+  const requests = { proxyProtocolFrom: ['203.0.113.7/32'] };
+  await shop.create(balancingPolicyType, 'proxies', { spec: { requests } });
+  await shop.create(gatewayType, 'site', {
+    metadata: { name: 'site', namespace: 'shop', annotations: { [`${apiGroup}/forwarding`]: 'NAT' } },
+    spec: {
+      gatewayClassName: 'lvs',
+      addresses: [{ value: '198.51.100.2' }],
+      listeners: [{ name: 'db', protocol: 'TCP', port: 5432 }],
+      infrastructure: { parametersRef: { group: apiGroup, kind: 'BalancingPolicy', name: 'proxies' } },
+    },
+  });
+  await until('the Gateway has its address', async () =>
+    JSON.stringify((await shop.get(gatewayType, 'site'))['status']).includes('198.51.100.2'),
   );
 }
 

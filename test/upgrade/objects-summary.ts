@@ -2,6 +2,7 @@
 import { addressOfName, type AddressHolder } from '#api';
 import {
   addressPoolType,
+  balancingPolicyType,
   directorType,
   endpointSliceType,
   gatewayClassType,
@@ -32,6 +33,7 @@ export const exportedTypes = [
   gatewayType,
   tcpRouteType,
   addressPoolType,
+  balancingPolicyType,
   virtualServiceType,
   realServerType,
   realServerSliceType,

@@ -28,6 +28,10 @@ export const earlierReleases: readonly Release[] = versions
 export const previousRelease = earlierReleases.at(-1) as Release;
 export const previousVersion = new Map(versions).get(previousRelease) as string;
 
+export function isNewerThan(release: string, other: Release): boolean {
+  return releases.indexOf(release as Release) > releases.indexOf(other);
+}
+
 export function findRelease(version: string): Release | undefined {
   return versions.findLast(([, own]) => own === version.replace(/^v/, ''))?.[0];
 }

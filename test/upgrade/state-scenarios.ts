@@ -16,7 +16,8 @@ import {
 } from 'node:fs';
 import path from 'node:path';
 import { parseAllDocuments } from 'yaml';
-import { directorType, nodeType, realServerType, virtualServiceType } from '#cluster';
+import { apiGroup } from '#api';
+import { addressPoolType, directorType, nodeType, realServerType, virtualServiceType } from '#cluster';
 import { readText } from '#runtime';
 import { sleep } from '../kernel/director-eyes.ts';
 import {
@@ -27,13 +28,14 @@ import {
   realServer,
   virtualService,
 } from '../kernel/director-objects.ts';
-import { backend, backendRef, httpRoute, switchedService } from '../kernel/switch-objects.ts';
+import { backend, backendRef, gatewayText, httpRoute, switchedService } from '../kernel/switch-objects.ts';
 import { LabCluster } from '../lab/cluster.ts';
 import type { LabHost } from '../lab/host.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
 import { holdConnections, startServers } from '../lab/traffic.ts';
+import type { ClusterObjects } from '../unit/objects/cluster/cluster-objects.ts';
 import { until } from '../support/until.ts';
-import { releases } from './releases.ts';
+import { isNewerThan } from './releases.ts';
 import { labFolder, scenariosOf } from './state-fixtures.ts';
 
 const [releaseFolder = ''] = process.argv.slice(2);
@@ -108,7 +110,7 @@ async function files(network: LabNetwork): Promise<void> {
   write('gone.yaml', pooled('a-gone', { addressFamilies: ['IPv4', 'IPv6'] }, [...rips, rip6]));
   write('echo.yaml', echo(rips));
   write('edited.yaml', edited('wrr'));
-  if (releases.indexOf(release) >= releases.indexOf('6caaf15'))
+  if (isNewerThan(release, '553a870'))
     write(
       'standby.yaml',
       file(
@@ -186,6 +188,7 @@ async function cluster(network: LabNetwork): Promise<() => Promise<void>> {
     spec: { virtualServiceRef: { name: 'echo' }, podSelector: { matchLabels: { app: 'echo' } } },
   });
   for (const [index, rip] of rips.entries()) await objects.createPod(`echo-${index}`, rip, { app: 'echo' });
+  if (isNewerThan(release, 'd481414')) await addNodeAddresses(objects);
   start(
     undefined,
     'controller',
@@ -217,6 +220,33 @@ async function cluster(network: LabNetwork): Promise<() => Promise<void>> {
   return () => lab.close();
 }
 
+/** The director serves its node's address, and knows of a port on that of another node. */
+async function addNodeAddresses(objects: ClusterObjects): Promise<void> {
+  await objects.createNode('n2', { 'networking.lvs-operator.io/director': '' });
+  const addresses = [
+    { type: 'InternalIP', address: '192.0.2.2' },
+    { type: 'ExternalIP', address: '203.0.113.2' },
+  ];
+  await objects.patch(nodeType, 'n2', { status: { addresses } }, 'status');
+  await objects.createPod('local', '10.244.0.5', { app: 'local' }, {}, 'n1');
+  for (const [name, ip] of Object.entries({ n1: '192.0.2.1', n2: '203.0.113.2' })) {
+    await objects.create(addressPoolType, name, {
+      spec: { ...clusterPool, addresses: [ip], announce: { node: { ports: [80] } } },
+    });
+    await objects.create(virtualServiceType, name, {
+      spec: {
+        addresses: [{ pool: name }],
+        ports: [{ port: 80 }],
+        forwarding: { sourceNAT: false },
+        healthCheck: { none: {} },
+      },
+    });
+    await objects.create(realServerType, name, {
+      spec: { virtualServiceRef: { name }, podSelector: { matchLabels: { app: 'local' } } },
+    });
+  }
+}
+
 async function failover(network: LabNetwork): Promise<void> {
   const configuration = path.join(labFolder, 'director.json');
   const head = { apiVersion: 'networking.lvs-operator.io/v1alpha1', kind: 'DirectorConfiguration' };
@@ -237,6 +267,16 @@ async function failover(network: LabNetwork): Promise<void> {
   await untilStored('status.json', /"type": "Owner",\s+"status": "True"/);
 }
 
+function gatewayBehindProxy(): string {
+  const parametersRef = { group: apiGroup, kind: 'BalancingPolicy', name: 'proxies' };
+  const listeners = [{ name: 'http', protocol: 'HTTP', port: 80 }];
+  return file(
+    switchedService('proxied', ['192.0.2.151'], ['198.51.100.1'], 8081),
+    objectText('BalancingPolicy', 'proxies', { requests: { proxyProtocolFrom: ['203.0.113.7/32'] } }),
+    gatewayText('proxied', ['192.0.2.151'], listeners, { infrastructure: { parametersRef } }),
+  );
+}
+
 async function layer7(network: LabNetwork): Promise<void> {
   const route = (type: string) =>
     httpRoute('site', 'web', [
@@ -245,6 +285,7 @@ async function layer7(network: LabNetwork): Promise<void> {
   write('web.yaml', file(labPool, switchedService('web', ['192.0.2.150'], ['198.51.100.1'], 8080)));
   write('pages.yaml', backend('pages', rips));
   write('route.yaml', route('PathPrefix'));
+  if (isNewerThan(release, 'd481414')) write('proxied.yaml', gatewayBehindProxy());
   start(network.director, 'switch', '--manifests', manifests, '--state-dir', state);
   await untilStored('switch/status.json', /"realServers": 2/);
   write('route.yaml', route('Nonsense'));

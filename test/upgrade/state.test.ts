@@ -20,7 +20,7 @@ import { SavedRoutes } from '../../src/l7/switch/saved-routes.ts';
 import { ServerDrains } from '../../src/l7/switch/server-drains.ts';
 import { runCommand } from '../unit/cli/run-command.ts';
 import { facts } from '../unit/balancing/plan/world.ts';
-import { releases } from './releases.ts';
+import { isNewerThan, releases } from './releases.ts';
 import { collectProblems, copyScenario, labFolder, scenariosOf } from './state-fixtures.ts';
 
 type Copy = ReturnType<typeof copyScenario>;
@@ -186,19 +186,32 @@ function describeCluster(release: string): void {
     );
     assert.deepEqual(
       names.map((all) => all.length),
-      [1, 1, 1],
+      isNewerThan(release, 'd481414') ? [3, 3, 3] : [1, 1, 1],
     );
     assert.deepEqual(
-      realServerSlices.flatMap(({ spec }) =>
-        spec.endpoints.map(({ address, phase }) => `${address} ${phase}`),
-      ),
+      realServerSlices
+        .filter(({ metadata }) => metadata.name.startsWith('echo'))
+        .flatMap(({ spec }) => spec.endpoints.map(({ address, phase }) => `${address} ${phase}`)),
       ['198.51.100.11 Serving', '198.51.100.12 Draining'],
     );
     const written = JSON.parse(copy.read('last-good.json'));
     assert.deepEqual(Object.fromEntries(namespaceLabels ?? []), written.namespaceLabels ?? {});
-    assert.deepEqual(lastGood.cluster?.nodeAddresses, ['192.0.2.1']);
+    const ofOtherNode = isNewerThan(release, 'd481414') ? ['192.0.2.2', '203.0.113.2'] : [];
+    assert.deepEqual(lastGood.cluster?.nodeAddresses, ['192.0.2.1', ...ofOtherNode]);
     assert.deepEqual(lastGood.cluster.podCidrs, [{ address: '10.244.0.0', prefixLength: 24 }]);
     assert.equal(ledger.maintenance?.reason, 'new disks');
+  });
+
+  if (!isNewerThan(release, 'd481414')) return;
+
+  it("cluster: the pools of the nodes' own addresses are there, and so are those addresses", () => {
+    using copy = copyScenario(release, 'cluster');
+    const { resources, cluster } = openDirector(copy).lastGood;
+    assert.deepEqual(
+      resources.addressPools.flatMap(({ spec }) => spec.announce?.node ?? []),
+      [{ ports: [80] }, { ports: [80] }],
+    );
+    assert.deepEqual(cluster?.nodes?.n2?.allAddresses, ['192.0.2.2', '203.0.113.2']);
   });
 }
 
@@ -220,6 +233,8 @@ function describeSwitch(release: string): void {
     lastGood.save(objects);
     assert.deepEqual([problems, edits.length], [[], 1]);
     assert.match(JSON.stringify(objects.get('HTTPRoute default/site')?.resource), /"PathPrefix".*"\/shop"/);
+    if (isNewerThan(release, 'd481414'))
+      assert.match(copy.read('switch/last-good.json'), /"proxyProtocolFrom":\s*\[\s*"203\.0\.113\.7\/32"/);
     const files = (text: string) =>
       withoutVersions(text)
         .map(({ file, value }) => `${path.basename(file)} ${value.kind}`)
