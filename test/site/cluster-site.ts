@@ -68,6 +68,13 @@ export class ClusterSite extends Site {
     await this.cluster.close();
   }
 
+  async assignPodCidrs(): Promise<void> {
+    for (const { name, number } of this.network.realServers) {
+      const podCIDRs = [`10.244.${number}.0/24`, `fd00:10:244:${number}::/64`];
+      await this.cluster.objects.patch(nodeType, name, { spec: { podCIDR: podCIDRs[0], podCIDRs } });
+    }
+  }
+
   async #startCluster(): Promise<void> {
     this.cluster = await LabCluster.start(this.network.directors, {
       namespaces: ['lvs-system', 'lvs-directors'],

@@ -55,9 +55,12 @@ export class Scenario {
 
   /** Changes a setting that the product leaves to the administrator, but only where the status asks for that. */
   async followAdvice(): Promise<void> {
-    for (const director of this.directorsThatAre('serving'))
-      if (readStatus(director).problems.some(({ reason }) => reason === 'StrictConntrack'))
+    for (const director of this.directorsThatAre('serving')) {
+      const reasons = new Set(readStatus(director).problems.map(({ reason }) => reason));
+      if (reasons.has('StrictConntrack'))
         await director.host.sysctl({ 'net/netfilter/nf_conntrack_tcp_loose': 1 });
+      if (reasons.has('PodNetworkUnknown')) await (this.site as ClusterSite).assignPodCidrs();
+    }
   }
 
   addService(service: Service): Promise<void> {
