@@ -2,7 +2,7 @@
 #   docker buildx build --platform linux/amd64,linux/arm64 --tag lvs-operator:TAG .
 # "npm run release" builds the same image without Docker. It reads the Debian release, the packages and the settings from this
 # file, and calls tools/assemble-image.ts too.
-FROM node:24-trixie-slim AS build
+FROM node:26-trixie-slim AS build
 RUN apt-get update && apt-get install --yes --no-install-recommends bird2 haproxy iproute2 iptables keepalived libatomic1 nftables
 WORKDIR /build
 COPY .npmrc package.json package-lock.json ./

@@ -17,9 +17,8 @@ const root = path.resolve(import.meta.dirname, '..');
 
 /** Before anything else runs: an older Node.js would fail somewhere in a dependency, with a trace that helps nobody. */
 const refuseOldNode = [
-  'const [nodeMajor, nodeMinor] = process.versions.node.split(".").map(Number);',
-  'if (nodeMajor < 24 || (nodeMajor === 24 && nodeMinor < 11)) {',
-  '  console.error("lvs-operator needs Node.js 24.11 or newer; this is " + process.versions.node + ". The Debian package and the tarball contain their own.");',
+  'if (parseInt(process.versions.node, 10) < 26) {',
+  '  console.error("lvs-operator needs Node.js 26 or newer; this is " + process.versions.node + ". The Debian package and the tarball contain their own.");',
   '  process.exit(1);',
   '}',
 ].join('\n');
@@ -146,7 +145,7 @@ export async function buildProduct(options: BuildOptions = {}): Promise<BuiltPro
     ...commonOptions,
     outdir,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     sourcemap: 'linked',
   } as const;
   const bundle = await build({

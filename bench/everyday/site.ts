@@ -144,7 +144,9 @@ async function startProduct(
   for (const one of [controller, ...directors]) one.program = product;
   await Promise.all(directors.map((one) => one.start()));
   controller.start();
-  return async () => void (await Promise.all([controller, ...directors].map((one) => one.stop())));
+  return async () => {
+    await Promise.all([controller, ...directors].map((one) => one.stop()));
+  };
 }
 
 async function addDirector(

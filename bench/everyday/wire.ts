@@ -80,7 +80,9 @@ export class Wire {
     const handshake = {
       near,
       outcome: undefined,
-      giveUp: () => void (this.#waiting.delete(tag) && libc.close(near)),
+      giveUp: () => {
+        if (this.#waiting.delete(tag)) libc.close(near);
+      },
     };
     this.#waiting.set(tag, handshake);
     const waitMs = this.#answers.values().every((answer) => answer === 'Accept') ? patienceMs : 0;

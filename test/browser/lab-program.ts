@@ -131,8 +131,9 @@ const functions = {
   handOver: () => moveVips(director, network.directors[1]),
   setPeerPlugged: (isPlugged: boolean) => network[isPlugged ? 'plugIn' : 'unplug'](network.directors[1]),
   writeManifest: (name: string, text: string) => director.write(name, text),
-  setDirectorRunning: async (isRunning: boolean) =>
-    void (await (isRunning ? director.start() : director.stop())),
+  setDirectorRunning: async (isRunning: boolean) => {
+    await (isRunning ? director.start() : director.stop());
+  },
   /** Replaces the long connections to shop and postgres. */
   holdConnections: async (count: number) => {
     held.close();

@@ -1,5 +1,5 @@
 /** Ingresses that share a host, with ordinary and unusual values of the annotations that the reference claims. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ingress, pathTo, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
 import { insider, loginUrl, tlsService } from './comparison.ts';
 import type { IngressObject } from './nginx-configuration.ts';
@@ -84,11 +84,11 @@ const anyIngress = fc.record({
   hasTls: fc.boolean(),
 });
 
-export function generateHosts(seed: number, count: number): readonly IngressObject[] {
-  const hosts = fc.sample(fc.array(anyIngress, { minLength: 2, maxLength: 3 }), {
+export async function generateHosts(seed: number, count: number): Promise<readonly IngressObject[]> {
+  const hosts = await fc.sample(fc.array(anyIngress, { minLength: 2, maxLength: 3 }), {
     seed,
     numRuns: count,
-    unbiased: true,
+    plugins: [fc.unbiased()],
   });
   return hosts.flatMap((own, number) =>
     own.map(({ routing: [paths, ofPaths], notes, hasTls }, nth) => {

@@ -6,7 +6,7 @@ import { generateHosts } from './generated-hosts.ts';
 export function testSeeds(seeds: readonly number[]): void {
   for (const seed of seeds)
     it(`withholds what nginx withholds, and serves the rest alike or says why not (seed ${seed})`, async (test) => {
-      const ingresses = generateHosts(seed, 24);
+      const ingresses = await generateHosts(seed, 24);
       const { leaks, silent, counts } = await compareWithNginx(ingresses);
       test.diagnostic(JSON.stringify(counts));
       const byHost = Map.groupBy(

@@ -1,5 +1,5 @@
 /** Hosts on which open and protected paths compete, and requests that several of them match. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ingress, pathTo, ruleFor } from '../unit/l7/switch/ingress-objects.ts';
 
 const literals =
@@ -48,17 +48,19 @@ const anyPath = fc.oneof(
 );
 
 /** The nth Ingress of a host has the backend `server-N`. Those whose names end with `guarded` refuse the tests' client. */
-export function generateOverlaps(seed: number, count: number): readonly ReturnType<typeof ingress>[] {
+export async function generateOverlaps(
+  seed: number,
+  count: number,
+): Promise<readonly ReturnType<typeof ingress>[]> {
   const anyHost = fc.array(fc.tuple(anyPath, fc.boolean()), { minLength: 2, maxLength: 5 });
-  return fc
-    .sample(anyHost, { seed, numRuns: count, unbiased: true })
-    .flatMap((own, number) =>
-      own.map(([[path, type, notes], isGuarded], nth) =>
-        ingress(
-          `h${number}-${nth + 1}-${isGuarded ? 'guarded' : 'open'}`,
-          { rules: [ruleFor(`h${number}.example.org`, pathTo(path, `server-${nth + 1}`, type))] },
-          { nginx: { ...notes, ...(isGuarded && { 'whitelist-source-range': '192.0.2.0/24' }) } },
-        ),
+  const hosts = await fc.sample(anyHost, { seed, numRuns: count, plugins: [fc.unbiased()] });
+  return hosts.flatMap((own, number) =>
+    own.map(([[path, type, notes], isGuarded], nth) =>
+      ingress(
+        `h${number}-${nth + 1}-${isGuarded ? 'guarded' : 'open'}`,
+        { rules: [ruleFor(`h${number}.example.org`, pathTo(path, `server-${nth + 1}`, type))] },
+        { nginx: { ...notes, ...(isGuarded && { 'whitelist-source-range': '192.0.2.0/24' }) } },
       ),
-    );
+    ),
+  );
 }

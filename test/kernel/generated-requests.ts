@@ -5,7 +5,7 @@ import http from 'node:http';
 import http2 from 'node:http2';
 import { buffer } from 'node:stream/consumers';
 import { after, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { http2Line } from '../../src/l7/switch/configuration/server-connections.ts';
 import { connect, protocols, type Protocol } from './http-exchanges.ts';
 import { startNginx } from './reference-proxy.ts';
@@ -122,7 +122,7 @@ export async function compareWithNginx(parameters: { numRuns: number; seed?: num
   });
   after(() => Promise.all([nginx.stop(), ...protocols.map((protocol) => rigs[protocol].stop())]));
   const isSame = (pair: readonly [Protocol, Protocol]) =>
-    fc.asyncProperty(requests, async (request) => {
+    fc.property(requests, async (request) => {
       const ours = await exchange(rigs[pair[1]].port, pair, request);
       assert.deepEqual(ours, await exchange(nginx.port, pair, request));
       assert.equal(ours.received.length, 1, 'both have forwarded it');
@@ -134,7 +134,7 @@ export async function compareWithNginx(parameters: { numRuns: number; seed?: num
 
   it('negative control: a proxy that normalizes escapes differs', async () => {
     await rigs['HTTP/1.1'].apply(routes, { lines: ['http-request normalize-uri percent-to-uppercase'] });
-    const { failed } = await fc.check(isSame(['HTTP/1.1', 'HTTP/1.1']), { seed: 1, endOnFailure: true });
-    assert.equal(failed, true);
+    const run = fc.assert(isSame(['HTTP/1.1', 'HTTP/1.1']), { seed: 1, endOnFailure: true });
+    await assert.rejects(run, /Property failed/);
   });
 }

@@ -209,7 +209,7 @@ describe('by default', () => {
       () => rig.ask({ path: '/missing' }),
       ({ path }) => path === '/missing',
     );
-    await until('a summary is logged', async () => summary() !== undefined || void (await flood()), {
+    await until('a summary is logged', async () => summary() !== undefined || flood().then(() => false), {
       intervalMs: 100,
     });
     assert.equal(summary().message, 'more requests failed than were logged');

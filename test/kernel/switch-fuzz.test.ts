@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { HttpRouteResource } from '#api';
 import { expectedBackend } from './route-reference.ts';
 import { SwitchRig, route, serverRef, type RigRequest } from './switch-rig.ts';
@@ -76,7 +76,7 @@ describe('random routes and requests', () => {
     let found = 0;
     let asked = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(routeSpec, { minLength: 1, maxLength: 4 }),
         fc.array(request, { minLength: 60, maxLength: 60 }),
         async (specs, seeds) => {

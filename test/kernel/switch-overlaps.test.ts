@@ -10,7 +10,7 @@ import { SwitchRig } from './switch-rig.ts';
 it('decides between open and protected paths as `routes explain` does', async (test) => {
   const rig = await SwitchRig.start(5);
   test.after(() => rig.stop());
-  const ingresses = generateOverlaps(1, 60);
+  const ingresses = await generateOverlaps(1, 60);
   await rig.apply([...ingressBasics, ...ingresses].map(toParsed));
   for (const host of new Set(ingresses.map(({ spec }) => spec.rules[0].host)))
     for (const path of [...usualPaths, ...oddPaths]) {

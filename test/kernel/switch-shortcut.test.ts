@@ -6,7 +6,7 @@ import http2 from 'node:http2';
 import net from 'node:net';
 import { dirname, join } from 'node:path';
 import { after, before, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findHaproxy } from '../../src/l7/switch/haproxy/haproxy-process.ts';
 import { until } from '../support/until.ts';
 import { SwitchRig, findPort, isOpen, route, serverRef } from './switch-rig.ts';
@@ -151,7 +151,7 @@ for (const [protocol, ask, numRuns] of [
   ['HTTP/2', askByHttp2, 150],
 ] as const) {
   const isSameAt = (port: () => number) =>
-    fc.asyncProperty(requests, async (request) => {
+    fc.property(requests, async (request) => {
       assert.equal(await ask(port(), request), await ask(ports.strict, request));
     });
 
@@ -162,10 +162,10 @@ for (const [protocol, ask, numRuns] of [
     ));
 
   it(`${protocol}, negative control: they do not if every request counts as ordinary`, async () => {
-    const { failed } = await fc.check(
+    const run = fc.assert(
       isSameAt(() => ports.lax),
       { numRuns: 1000, seed, endOnFailure: true },
     );
-    assert.equal(failed, true);
+    await assert.rejects(run, /Property failed/);
   });
 }

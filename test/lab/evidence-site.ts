@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Crowd, crowdPort } from '../../bench/connections/crowd.ts';
 import type { DirectorStatus } from '#director';
 import { LabDirector } from './director-process.ts';
@@ -238,8 +238,8 @@ ${head('RealServer', name)}
 }
 
 /** Returns a source of random clients of a busy site, from two networks. */
-export function drawClients(seed: number): (vip: string) => string {
-  const draws = fc.sample(fc.noBias(fc.nat(499)), { seed, numRuns: 5000 });
+export async function drawClients(seed: number): Promise<(vip: string) => string> {
+  const draws = await fc.sample(fc.noBias(fc.nat(499)), { seed, numRuns: 5000 });
   let drawn = 0;
   return (vip) => {
     const draw = draws[drawn++ % draws.length];

@@ -30,7 +30,7 @@ export async function bundleForLab(file: string): Promise<string> {
     outfile,
     bundle: true,
     platform: 'node',
-    target: 'node24',
+    target: 'node26',
     format: 'esm',
     external: ['koffi', 'esbuild'],
     plugins: [sharedClientNode],

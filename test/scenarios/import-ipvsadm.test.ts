@@ -1,7 +1,7 @@
 /** `import ipvsadm` against the real ipvsadm and kernel. test/unit/admin/import tries many more tables without them. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { apiVersion } from '#api';
 import { onClosedHost, readTable, serveImport } from '../unit/admin/import/compare-tables.ts';
 import { importText } from '../unit/admin/import/import-text.ts';
@@ -9,7 +9,7 @@ import { pool, randomObjects } from '../unit/admin/import/random-tables.ts';
 import { LabDirector } from '../lab/director-process.ts';
 
 it('the table of a director comes back from its import', async () => {
-  const [services = []] = fc.sample(randomObjects({ minLength: 16, maxLength: 16 }), {
+  const [services = []] = await fc.sample(randomObjects({ minLength: 16, maxLength: 16 }), {
     seed: 37,
     numRuns: 1,
   });

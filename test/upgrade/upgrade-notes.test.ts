@@ -24,6 +24,7 @@ const setUpsOfNote: Readonly<Record<string, readonly string[]>> = {
   ],
   // test/unit/kernel/host-network/backend-choice.test.ts has the choices of each release.
   'neither has a firewall': [],
+  'the npm package': [],
   emSign: [],
   'reports `DirectorIsolated`, do not drain': [
     'a drained backup beside a master whose checks are lost',

@@ -1,6 +1,6 @@
 /**
  * A Debian release on a mirror, read without apt. The release's key signs InRelease, which has the checksum of the index,
- * which has that of each package. This folder also runs on Node.js 20, for provide-libatomic.ts.
+ * which has that of each package. provide-libatomic.ts runs this folder on the user's own Node.js.
  */
 import { createHash } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';

@@ -137,8 +137,7 @@ export class TrafficWatch {
     // Connections from this host are no clients. They are our own probes, which return to it on their way to a pod on
     // this node.
     if (key === undefined || first === undefined || this.#index?.ownAddresses.has(flow.client)) return false;
-    let record = this.#tcpRecords.get(key);
-    if (record === undefined) this.#tcpRecords.set(key, (record = new ServiceRecord()));
+    const record = this.#tcpRecords.getOrInsertComputed(key, () => new ServiceRecord());
     this.#lastConnectionMs = flow.startMs;
     record.samples.push({ flow, server: undefined, isNat: first.config.forwarding === 'NAT' });
     return true;

@@ -225,7 +225,9 @@ export class RefusingServers {
   }
 
   #after(delayMs: number, callback: () => void): () => void {
-    const cancel = (): void => void (this.#timerCancellers.delete(cancelTimer) && cancelTimer());
+    const cancel = (): void => {
+      if (this.#timerCancellers.delete(cancelTimer)) cancelTimer();
+    };
     const cancelTimer = this.#options.timers.after(
       delayMs,
       () => this.#timerCancellers.delete(cancelTimer) && callback(),

@@ -57,8 +57,7 @@ export class SampleBudget {
   #forwardedRate = 0;
 
   count(endpoint: number, bucket: number, kind: keyof BucketLimits): void {
-    let counts = this.#counts.get(endpoint);
-    if (counts === undefined) this.#counts.set(endpoint, (counts = { control: 0, plain: 0 }));
+    const counts = this.#counts.getOrInsertComputed(endpoint, () => ({ control: 0, plain: 0 }));
     counts[kind]++;
     if (kind === 'plain') this.#countsByBucket.set(bucket, (this.#countsByBucket.get(bucket) ?? 0) + 1);
   }

@@ -204,7 +204,9 @@ class SwitchAgent implements RunningSwitch {
     // The first reconcile may already find a hung HAProxy.
     this.#watchdog.start();
     try {
-      await this.#timer.start(async () => void (await this.#reconcile()));
+      await this.#timer.start(async () => {
+        await this.#reconcile();
+      });
     } catch (error) {
       this.#watchdog.stop();
       this.#dnsNames.close();

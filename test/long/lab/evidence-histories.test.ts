@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
 import { after, before, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { drawClients, EvidenceSite, type SiteService } from '../../lab/evidence-site.ts';
 import { sendSpoofedSyns } from '../../lab/spoofed-syns.ts';
 
 let site: EvidenceSite;
 let spoofed = 0;
-const clientOf = drawClients(1);
+const clientOf = await drawClients(1);
 const isIpv6 = ({ vip }: SiteService): boolean => vip.includes(':');
 const bannedOf = (service: SiteService): string => (isIpv6(service) ? '2001:db8:100:9::1' : '10.20.9.1');
 
@@ -73,9 +73,9 @@ const [first = 1, last = 5] = process.env['LVS_EVIDENCE_SEEDS']?.split('-').map(
 for (let seed = first; seed <= last; seed++)
   test(`seed ${seed}: a service is degraded exactly while servers fail half of its clients`, async () => {
     const services = listServices();
-    const histories = fc
-      .sample(fc.noBias(anyHistory), { seed, numRuns: services.length })
-      .map((drawn, at) => ({ ...drawn, service: services[at], course: '' }));
+    const histories = (await fc.sample(fc.noBias(anyHistory), { seed, numRuns: services.length })).map(
+      (drawn, at) => ({ ...drawn, service: services[at], course: '' }),
+    );
     // A DR or TUN client that is refused sends one SYN, as a flood does. That shows only beside a server without any.
     for (const one of histories)
       if (

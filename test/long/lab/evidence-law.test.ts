@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, suite, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { EvidenceSite, type Behaviour } from '../../lab/evidence-site.ts';
 
 /**
@@ -163,8 +163,8 @@ suite('a service has a problem exactly if its clients fail', () => {
       timeoutMs: fc.constantFrom(name === 'a wrong ARP entry for clients' ? 1500 : 800, 2500, 5000),
       pauseSeconds: fc.integer({ min: 15, max: 19 }),
     });
-    const { servers, timeoutMs, pauseSeconds } = fc.sample(fc.noBias(drawn), { seed, numRuns: 1 })[0];
     test(`seed ${seed}: ${name} on the ${place}`, async () => {
+      const [{ servers, timeoutMs, pauseSeconds }] = await fc.sample(fc.noBias(drawn), { seed, numRuns: 1 });
       const { realServers, director, wires } = site.network;
       const hosts = {
         server: servers.map((index) => realServers[index]),

@@ -14,7 +14,7 @@ before(async () => {
 });
 after(() => site.close());
 
-const clientOf = drawClients(Number(process.env['LVS_FUZZ_SEED'] ?? 1));
+const clientOf = await drawClients(Number(process.env['LVS_FUZZ_SEED'] ?? 1));
 const pick = (names: string): SiteService[] => names.split(' ').map((name) => site.service(name));
 const flush = 'iptables -F; ip6tables -F';
 const onSyn = (rule: string): string => `iptables -A INPUT -p tcp --syn ${rule}`;

@@ -115,7 +115,7 @@ const trials: readonly Trial[] = [
 
 let site: EvidenceSite;
 let services: SiteService[];
-const clientOf = drawClients(1);
+const clientOf = await drawClients(1);
 let load: NodeJS.Timeout;
 
 /** Sends 3,000 short connections a second to 500 ports of 192.0.2.168, so that none of these stands out. */

@@ -36,12 +36,12 @@ describe('the command line', () => {
   }
 
   it('an old Node.js is told so in one sentence', async () => {
-    const pretend = 'Object.defineProperty(process.versions, "node", { value: "20.20.2" })';
+    const pretend = 'Object.defineProperty(process.versions, "node", { value: "24.11.0" })';
     const { code, stdout, stderr } = await runProduct(['--version'], {
       env: { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(pretend)}` },
     });
     assert.deepEqual([code, stdout], [1, '']);
-    assert.match(stderr, /^lvs-operator needs Node\.js 24\.11 or newer; this is 20\.20\.2\. .*\n$/);
+    assert.match(stderr, /^lvs-operator needs Node\.js 26 or newer; this is 24\.11\.0\. .*\n$/);
   });
 
   it('nothing at all shows the same and fails', async () => {

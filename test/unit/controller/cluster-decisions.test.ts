@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseIpAddress, type IpAddress } from '#base';
 import type { AddressOwner } from '../../../src/controller/stores/address-owner.ts';
 import { History, type DirectorReport } from './history.ts';
@@ -299,12 +299,12 @@ const steps = fc.oneof(
   }),
 );
 
-it('partial decisions agree with those for the whole cluster in every history', () => {
+it('partial decisions agree with those for the whole cluster in every history', async () => {
   const seen = { decisions: 0, partial: 0 };
   const pool = fc.constantFrom({}, {}, { keepReleasedSeconds: 0 }, { maxAddressesPerNamespace: 3 });
   const batch = fc.array(steps, { minLength: 1, maxLength: 3 });
   const { LVS_FUZZ_RUNS: runs = 30, LVS_FUZZ_SEED: seed = 1 } = process.env;
-  fc.assert(
+  await fc.assert(
     fc.property(
       pool,
       fc.array(batch, { minLength: 4, maxLength: 12 }),

@@ -15,7 +15,7 @@ it('no kept address is free too early because the clock of the controller is set
 it('decides at once about a single change, and less often the longer a burst lasts', () => {
   const time = new FakeTime();
   let decisions = 0;
-  const timer = new DecisionTimer({ clock: time, timers: time, decide: () => void decisions++ });
+  const timer = new DecisionTimer({ clock: time, timers: time, decide: () => decisions++ });
   const decisionsIn = (burstMs: number): number => {
     const before = decisions;
     for (let ms = 0; ms < burstMs; ms += 5) {

@@ -5,7 +5,7 @@
 import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { API, type Checker, type Type } from 'typescript/unstable/sync';
+import { API, type Checker, type Type } from 'typescript/sync';
 import { schemaEntries, type Schema } from './schema-entries.ts';
 import type { Entry } from './surface.ts';
 
@@ -115,7 +115,7 @@ function withChecker<T>(folder: string, sources: readonly Source[], use: (checke
   );
   const api = new API({ cwd: folder });
   try {
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     if (project === undefined) throw new Error(`TypeScript cannot open the sources in ${folder}`);
     return use(project.checker);
   } finally {

@@ -68,8 +68,6 @@ export class FairShare<Item extends { readonly tenant: string }> {
   }
 
   #tenantOf(name: string): Tenant<Item> {
-    let tenant = this.#tenants.get(name);
-    if (tenant === undefined) this.#tenants.set(name, (tenant = { itemCount: 0, running: 0, waiting: [] }));
-    return tenant;
+    return this.#tenants.getOrInsertComputed(name, () => ({ itemCount: 0, running: 0, waiting: [] }));
   }
 }

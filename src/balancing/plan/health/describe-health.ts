@@ -140,8 +140,7 @@ function recordAddressHealth(
   rip: string,
   isUp: boolean,
 ): void {
-  let sets = addresses.get(object);
-  if (sets === undefined) addresses.set(object, (sets = { all: new Set(), down: new Set() }));
+  const sets = addresses.getOrInsertComputed(object, () => ({ all: new Set(), down: new Set() }));
   sets.all.add(rip);
   if (!isUp) sets.down.add(rip);
 }

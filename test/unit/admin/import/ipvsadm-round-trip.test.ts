@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ipvsadmImporter } from '../../../../src/admin/import/ipvsadm/ipvsadm-importer.ts';
 import { changesBehaviour } from '#import';
 import { pool, randomObjects, savedTableOf } from './random-tables.ts';
 
-it('any table of ours without firewall marks comes back from its import', () => {
-  fc.assert(
+it('any table of ours without firewall marks comes back from its import', async () => {
+  await fc.assert(
     fc.property(randomObjects({ maxLength: 3 }), (objects) => {
       const table = savedTableOf([pool, ...objects]);
       const result = ipvsadmImporter.convert({

@@ -1,6 +1,6 @@
 /** Random objects without firewall marks, and their table in the words of `ipvsadm -Sn`. */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   apiVersion,
   parseResource,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { History } from '../history.ts';
 
 const ask = (ip: string) => ({ addresses: [{ ip }] });
@@ -118,7 +118,7 @@ describe('VirtualServices that ask for each other’s addresses', () => {
   });
 });
 
-it('every exchange of addresses comes to its end', () => {
+it('every exchange of addresses comes to its end', async () => {
   const wishes = [
     { ip: '192.0.2.10' },
     { ip: '192.0.2.11' },
@@ -130,7 +130,7 @@ it('every exchange of addresses comes to its end', () => {
   /** One has two addresses, and may want to keep one of them. */
   const specsOf = ([a = 0, b = 0, c = 0, d = 0, e = 0]: readonly number[]) =>
     [[a], [b], [c], [d, e]].map((list) => ({ addresses: list.map((index) => wishes[index]) }));
-  fc.assert(
+  await fc.assert(
     fc.property(order, order, (first, second) => {
       const history = new History();
       history.pool('public', ['192.0.2.10-192.0.2.11']);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { findStrongComponents } from '../../../../src/controller/addresses/connected-groups.ts';
 
 type Graph = ReadonlyMap<number, readonly number[]>;
@@ -15,8 +15,8 @@ const graphs = fc
   .array(fc.uniqueArray(fc.nat(9), { maxLength: 3 }), { minLength: 1, maxLength: 10 })
   .map((lists): Graph => new Map(lists.entries()));
 
-it('nodes are in one group if each leads to the other, and behind the groups that they lead to', () => {
-  fc.assert(
+it('nodes are in one group if each leads to the other, and behind the groups that they lead to', async () => {
+  await fc.assert(
     fc.property(graphs, (edges) => {
       const groups = findStrongComponents(edges);
       const placeOf = new Map(groups.flatMap((group, place) => group.map((node) => [node, place] as const)));

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { VirtualAddressSpec } from '#api';
 import type { IpAddress } from '#base';
 import type { Decisions } from '../../../../src/controller/decide.ts';
@@ -392,8 +392,8 @@ function assertNoneIsShared({ virtualServices }: Decisions, sharing: ReadonlySet
 
 const step = fc.oneof(...steps.map(([weight, arbitrary]) => ({ weight, arbitrary })));
 
-it('an address stays with its owner in every history, has one owner, and can be given again in the end', () => {
-  fc.assert(
+it('an address stays with its owner in every history, has one owner, and can be given again in the end', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 60 }), (history) => {
       const world = new World();
       for (const { take } of history) take(world);

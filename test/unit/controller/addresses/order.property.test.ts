@@ -1,7 +1,7 @@
 /** The controller writes the VirtualServices of existing Services in any order, and decides at any time in between. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseService } from '#cluster';
 import { addressOwnersOf } from '../../../../src/controller/address-owners.ts';
 import { translateService } from '../../../../src/controller/services/service-objects.ts';
@@ -52,7 +52,7 @@ function outcome(all: readonly Wish[], steps: readonly { index: number; decides:
   return services.map(({ namespace, name }) => history.vips(name, namespace));
 }
 
-it('gives the same named addresses in every order, and chooses none of them for another', () => {
+it('gives the same named addresses in every order, and chooses none of them for another', async () => {
   const cases = fc.array(wishes, { minLength: 2, maxLength: 7 }).chain((all) => {
     const { length } = all;
     return fc.record({
@@ -61,7 +61,7 @@ it('gives the same named addresses in every order, and chooses none of them for 
       decides: fc.array(fc.boolean(), { minLength: length, maxLength: length }),
     });
   });
-  fc.assert(
+  await fc.assert(
     fc.property(cases, ({ all, order, decides }) => {
       const atOnce = outcome(
         all,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   packSlices,
   type PackableEndpoint,
@@ -206,8 +206,8 @@ const packedSlices = fc
   );
 
 describe('laws of packing', () => {
-  it('loses nothing, repeats nothing and stays within the limit, whatever was stored', () => {
-    fc.assert(
+  it('loses nothing, repeats nothing and stays within the limit, whatever was stored', async () => {
+    await fc.assert(
       fc.property(anySlices, endpoints, (stored, wanted) => {
         const packing = pack(stored, wanted);
         const all = packing.slices.flatMap((one) =>
@@ -227,8 +227,8 @@ describe('laws of packing', () => {
     );
   });
 
-  it('has nothing to do the second time', () => {
-    fc.assert(
+  it('has nothing to do the second time', async () => {
+    await fc.assert(
       fc.property(anySlices, endpoints, (stored, wanted) => {
         const once = toStored(pack(stored, wanted));
         assert.deepEqual(statesOf(once, pack(once, wanted)), []);
@@ -237,8 +237,8 @@ describe('laws of packing', () => {
     );
   });
 
-  it('touches at most one slice per change, and one more', () => {
-    fc.assert(
+  it('touches at most one slice per change, and one more', async () => {
+    await fc.assert(
       fc.property(
         packedSlices,
         fc.array(fc.tuple(address, fc.boolean()), { maxLength: 5 }),
@@ -264,8 +264,8 @@ describe('laws of packing', () => {
     );
   });
 
-  it('never lacks an endpoint that was there and will be there, after any write', () => {
-    fc.assert(
+  it('never lacks an endpoint that was there and will be there, after any write', async () => {
+    await fc.assert(
       fc.property(anySlices, endpoints, (stored, wanted) => {
         const before = entryKeys(stored);
         const after = new Set(wanted.map((one) => `${one.address} ${one.portsKey}`));
@@ -278,8 +278,8 @@ describe('laws of packing', () => {
     );
   });
 
-  it('arrives at the same slices when it is cut short after any write', () => {
-    fc.assert(
+  it('arrives at the same slices when it is cut short after any write', async () => {
+    await fc.assert(
       fc.property(packedSlices, endpoints, (stored, wanted) => {
         const packing = pack(stored, wanted);
         const end = normal(toStored(packing));

@@ -1,5 +1,5 @@
 /** Random edits of every kind that the controller reads. The names are few, so that objects refer to each other. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as types from '#cluster';
 import { apiVersionOf, type KubeObject, type ResourceType } from '#kube';
 import type { Raw } from '../cluster-rig.ts';
@@ -348,13 +348,15 @@ const namesake = edits(
 );
 
 /** Every object once, and mostly in order, so that an edit has something to break. */
-export function firstEdits(seed: number): readonly Edit[] {
+export async function firstEdits(seed: number): Promise<readonly Edit[]> {
   const isInOrder = (fields: Raw) => !/"other"|"none"|"False"|\["shop"\]|no key/.test(JSON.stringify(fields));
-  return inputs.flatMap(({ type, keys, fields }, index) =>
-    fc
-      .sample(fields.filter(isInOrder), { seed: seed * 100 + index, numRuns: keys.length, unbiased: true })
-      .map((own, at) => ({ type, key: keys[at] ?? '', fields: own })),
-  );
+  const edits: Edit[] = [];
+  for (const [index, { type, keys, fields }] of inputs.entries()) {
+    const options = { seed: seed * 100 + index, numRuns: keys.length, plugins: [fc.unbiased()] };
+    const drawn = await fc.sample(fields.filter(isInOrder), options);
+    edits.push(...drawn.map((own, at) => ({ type, key: keys[at] ?? '', fields: own })));
+  }
+  return edits;
 }
 
 export const anyEdit = fc.oneof(

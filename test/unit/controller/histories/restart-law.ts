@@ -3,7 +3,7 @@
  * and an L7 switch has what it would compute anew. The resync is off, so both must have been woken by every change.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { objectKey } from '#base';
 import * as types from '#cluster';
 import { makeCertificate } from '#http-server';
@@ -86,7 +86,8 @@ export async function checkHistory(seed: number, rounds: number): Promise<void> 
   const followed = new FollowedSwitch(environment.kubeconfigFile, 'shop');
   try {
     await cluster.fill(seed);
-    for (const [index, round] of fc.sample(anyRound, { seed, numRuns: rounds, unbiased: true }).entries()) {
+    const drawn = await fc.sample(anyRound, { seed, numRuns: rounds, plugins: [fc.unbiased()] });
+    for (const [index, round] of drawn.entries()) {
       const steps = JSON.stringify(round, (name, value) => (name === 'type' ? (value.kind ?? value) : value));
       const story = `seed ${seed}, round ${index}: ${steps}`;
       await cluster.play(round);
@@ -141,7 +142,7 @@ class Cluster extends GatewayRig {
       fields: directorPod(this.environment.clusterName('a')),
     });
     await this.start(controllerOptions);
-    for (const edit of firstEdits(seed)) await this.#apply(edit);
+    for (const edit of await firstEdits(seed)) await this.#apply(edit);
     await this.#rest();
   }
 

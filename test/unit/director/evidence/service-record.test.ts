@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseIpAddress } from '#base';
 import type { Flow } from '#capture';
 import { DatagramEvidence } from '../../../../src/director/evidence/datagram-record.ts';
@@ -45,9 +45,9 @@ function run(traffic: Traffic, { seconds = 60, isNat = true } = {}) {
 }
 
 /** Server b fails a share of its connections at random from second 30 to 150. */
-function runRandomly(share: number): readonly string[][] {
-  return Array.from({ length: 100 }, (_, seed) => {
-    const draws = fc.sample(fc.noBias(fc.nat(99)), { seed, numRuns: 150 });
+function runRandomly(share: number): Promise<readonly string[][]> {
+  return Array.fromAsync({ length: 100 }, async (_, seed) => {
+    const draws = await fc.sample(fc.noBias(fc.nat(99)), { seed, numRuns: 150 });
     const traffic: Traffic = (at, server) => [
       { ...from(1, at), ...(server === 'b' && at >= 30 && draws[at] < 100 * share ? lost : served) },
     ];
@@ -56,8 +56,8 @@ function runRandomly(share: number): readonly string[][] {
 }
 
 describe('the record of a service', () => {
-  it('reports random failures of half of the connections in 30 s, and until the repair', () => {
-    const runs = runRandomly(0.5);
+  it('reports random failures of half of the connections in 30 s, and until the repair', async () => {
+    const runs = await runRandomly(0.5);
     assert.ok(
       runs.filter((reported) => reported.slice(59, 150).every((names) => names === 'b')).length >= 99,
     );
@@ -88,8 +88,8 @@ describe('the record of a service', () => {
     assert.deepEqual(strays.filter(isReported), []);
   });
 
-  it('never reports random failures of 2 %', () => {
-    assert.deepEqual(new Set(runRandomly(0.02).flat()), new Set(['']));
+  it('never reports random failures of 2 %', async () => {
+    assert.deepEqual(new Set((await runRandomly(0.02)).flat()), new Set(['']));
   });
 
   const faults: [string, Traffic, string, object][] = [

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Caches } from '#base';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { firstCheckState, type CheckState } from '#health/pure';
 import { DirectorHealth, createFixedChecker } from '../../../../src/director/health/director-health.ts';
 import { addressPool, desire, realServer, virtualService, inAnyOrder } from '../../balancing/plan/world.ts';
@@ -77,9 +77,9 @@ describe('health after an edit', () => {
     fc.record({ waitMs: fc.constantFrom(1000, 60_000) }),
   );
 
-  it('equals that of a director that evaluates all services', () => {
+  it('equals that of a director that evaluates all services', async () => {
     let quickPasses = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 15, maxLength: 25 }), (steps) => {
         const world = { failing: [] as readonly string[], hasChanged: false, nowMs: 1000, reads: 0 };
         const checker = createFixedChecker((entry) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { defaultDirectorConfiguration } from '#api';
 import { Caches, parseCidr } from '#base';
 import { DeclaredState } from '../../../../src/director/loop/declared-state.ts';
@@ -299,7 +299,7 @@ describe("a director's plan equals a fresh computation after every change", () =
       // Each fresh computation would read the memory map of this process.
       t.mock.method(ReservedPages.prototype, 'read', () => 1000);
       await fc.assert(
-        fc.asyncProperty(history, async (changes) => {
+        fc.property(history, async (changes) => {
           const director = new Director();
           const values: Record<string, readonly unknown[]> = choices;
           const world = Object.fromEntries(Object.entries(values).map(([name, [first]]) => [name, first]));

@@ -14,7 +14,9 @@ function open(addresses: readonly string[] = ['192.0.2.10']) {
   const roles = new PeerRoles({
     directors: [own, other],
     peers: {
-      send: (bytes) => void (world.echoes && (world.heard = bytes)),
+      send: (bytes) => {
+        if (world.echoes) world.heard = bytes;
+      },
       lastMessagesOf: () => new Map(world.heard === undefined ? [] : [[other, world.heard]]),
     },
     clock: time,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseIpAddress } from '#base';
 import { ConnectionSampler, type Flow, type SamplerOptions } from '#capture';
 import type { Frame } from '../../../../src/kernel/capture/packet-ring.ts';
@@ -102,7 +102,7 @@ describe('the sampler of connections', () => {
     assert.match(open(() => 'EPERM').sampler.problem, /\(EPERM\).*CAP_NET_RAW/);
   });
 
-  it('survives any packet', () => {
+  it('survives any packet', async () => {
     const { sampler, second } = open();
     const packets = fc.tuple(
       fc.uint8Array({ maxLength: 120, size: 'max' }),
@@ -110,11 +110,9 @@ describe('the sampler of connections', () => {
       fc.constantFrom(1, 4, 6, 17, 41, 47, 58, 132),
     );
     second(
-      fc
-        .sample(packets, 3000)
-        .map(([bytes, version, protocol]) =>
-          Object.assign(Buffer.from(bytes), { 0: version, 6: protocol, 9: protocol }),
-        ),
+      (await fc.sample(packets, 3000)).map(([bytes, version, protocol]) =>
+        Object.assign(Buffer.from(bytes), { 0: version, 6: protocol, 9: protocol }),
+      ),
     );
     assert.equal(sampler.problem, undefined);
   });

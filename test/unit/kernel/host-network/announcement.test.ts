@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ipFromBytes, isLvsError, parseIpAddress, type IpAddress } from '#base';
 import type { ObservedLink, VipBinding } from '#host-network/pure';
 import {
@@ -95,9 +95,9 @@ test('question about a VIP: a neighbour solicitation whose sender has no address
   );
 });
 
-test('announcement: a receiver that sums up pseudo-header and message finds the checksum right', () => {
+test('announcement: a receiver that sums up pseudo-header and message finds the checksum right', async () => {
   const sixteenBytes = fc.uint8Array({ minLength: 16, maxLength: 16 });
-  fc.assert(
+  await fc.assert(
     fc.property(sixteenBytes, fc.uint8Array({ minLength: 6, maxLength: 6 }), (vip, hardwareAddress) => {
       const { bytes } = encodeAnnouncement(ipFromBytes(vip), hardwareAddress);
       let sum = 32 + 58;

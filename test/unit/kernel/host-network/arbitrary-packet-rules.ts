@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseCidr, parseIpAddress, type Cidr, type IpAddress } from '#base';
 import type { PacketRules } from '#host-network/pure';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseIpAddress } from '#base';
 import {
   editPacketRules,
@@ -56,7 +56,7 @@ function withEveryTree(rules: PacketRules, hasTunnel = false): PacketRules {
 const scattered = (count: number) => range(count).filter((index) => index % 4 !== 3);
 
 describe('the layout of chains', () => {
-  it('after any history, the kernel has what a new director would write', () => {
+  it('after any history, the kernel has what a new director would write', async () => {
     const services = fc.uniqueArray(fc.oneof(fc.nat(20), fc.nat(80), fc.nat(65_535)), {
       maxLength: 40,
       size: 'max',
@@ -65,7 +65,7 @@ describe('the layout of chains', () => {
     const growing = fc
       .tuple(services, fc.array(fc.nat(40)))
       .map(([all, sizes]) => sizes.map((size) => rulesOnNode(all.slice(0, size))));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(growing, fc.array(arbitraryPacketRules, { maxLength: 4 })), (history) => {
         const [layout, kernel] = [new ChainLayout('IPv4'), new FakeIptables()];
         for (const rules of [...history, emptyPacketRules]) {
@@ -209,7 +209,7 @@ describe('the layout of chains', () => {
     assert.deepEqual(readRuleTables({ IPv4: tables, IPv6: new Map() }), normalizePacketRules(rules));
   });
 
-  it('a list that is split by port gives each packet the same rules in the same order', () => {
+  it('a list that is split by port gives each packet the same rules in the same order', async () => {
     const ports = fc
       .array(fc.tuple(fc.nat(90), fc.nat(9)), { minLength: 1, maxLength: 3 })
       .map((list) => list.map(([port, more]) => `${port}:${port + more}`));
@@ -219,7 +219,7 @@ describe('the layout of chains', () => {
         .map(([name, list]) => `-p ${name} -m multiport --dports ${list} `),
       { nil: '' },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(match, { minLength: 30, maxLength: 150 }), (matches) => {
         const all = matches.map((each, index) => `${each}-j TARGET${index}`);
         const { rules, chains } = splitByPort(guardTree, vipOf(0), all);

@@ -1,7 +1,7 @@
 /** Where our jumps go among the rules of a firewall and of kube-proxy. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseCidr, parseIpAddress } from '#base';
 import { emptyPacketRules, readRuleTables, renderRuleTables } from '#host-network/pure';
 import {
@@ -242,7 +242,7 @@ test("kube-proxy's jump moves only while a Service needs that, and its chain sti
   assert.deepEqual(host.input, [proxy, ban]);
 });
 
-test("after any history, a Service's clients pass every ban and not kube-proxy's firewall", () => {
+test("after any history, a Service's clients pass every ban and not kube-proxy's firewall", async () => {
   const events = {
     kubeProxy: (host: Host) => host.syncProxy(),
     insertedBan: (host: Host) => host.chain('filter', 'INPUT').unshift(ban),
@@ -252,7 +252,7 @@ test("after any history, a Service's clients pass every ban and not kube-proxy's
     withRanges: (host: Host) => host.apply(ofService),
     withoutRanges: (host: Host) => host.apply(plain),
   };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...Object.keys(events))), (history) => {
       const host = new Host();
       for (const event of [...history, 'withRanges']) events[event](host);

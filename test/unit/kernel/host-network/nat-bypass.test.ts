@@ -33,7 +33,9 @@ for (const [scenario, chain, backend, left] of table) {
     const bypass = new NftablesServiceTable({
       listBaseChains: () => chains,
       countSetEdits: () => 0,
-      commit: () => void commits++,
+      commit: () => {
+        commits++;
+      },
     });
     for (let check = 0; check < 3; check++) assert.deepEqual(bypass.apply(rules, { backend }), left);
     assert.equal(commits, 2 * left.length, 'one attempt, and one trial of the part');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isInCidr, parseCidr, parseIpAddress, type Cidr, type IpAddress } from '#base';
 import {
   emptyPacketRules,
@@ -126,7 +126,7 @@ function isFrom(source: IpAddress, ranges: readonly Cidr[]): boolean {
   return ranges.length === 0 || ranges.some((range) => isInCidr(source, range));
 }
 
-test('packet rules: the normal form says about every packet what the claims say', () => {
+test('packet rules: the normal form says about every packet what the claims say', async () => {
   const sources = [
     '10.1.2.3',
     '10.9.9.9',
@@ -136,7 +136,7 @@ test('packet rules: the normal form says about every packet what the claims say'
     '2001:db8:1::5',
     'fd00::1',
   ].map(parseIpAddress);
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryPacketRules, (wanted) => {
       const normal = normalizePacketRules(wanted);
       for (const { vip: address, protocol } of wanted.claims) {
@@ -152,8 +152,8 @@ test('packet rules: the normal form says about every packet what the claims say'
   );
 });
 
-test('packet rules: the normal form is its own normal form', () => {
-  fc.assert(
+test('packet rules: the normal form is its own normal form', async () => {
+  await fc.assert(
     fc.property(arbitraryPacketRules, (wanted) => {
       const normal = normalizePacketRules(wanted);
       assert.deepEqual(normalizePacketRules(normal), normal);

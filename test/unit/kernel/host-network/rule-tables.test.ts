@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ipFamily,
   ipFromBigInt,
@@ -321,8 +321,8 @@ test('rule tables: more ports than one multiport match holds spread over several
   assert.equal(lists.join(',').split(',').length, 20);
 });
 
-test('rule tables: reading back what was rendered gives the normal form', () => {
-  fc.assert(
+test('rule tables: reading back what was rendered gives the normal form', async () => {
+  await fc.assert(
     fc.property(arbitraryPacketRules, (rules) => {
       const tables = { IPv4: renderRuleTables(rules, 'IPv4'), IPv6: renderRuleTables(rules, 'IPv6') };
       assert.deepEqual(readRuleTables(tables), normalizePacketRules(rules));
@@ -402,12 +402,12 @@ function walkGuard(
   return { verdict, rulesWalked };
 }
 
-test('guard: passes exactly what a claim admits, and everything that is not for a VIP', () => {
+test('guard: passes exactly what a claim admits, and everything that is not for a VIP', async () => {
   const sources: Record<IpFamily, IpAddress[]> = {
     IPv4: ['10.1.2.3', '192.0.2.5', '198.51.100.7', '8.8.8.8'].map(ip),
     IPv6: ['2001:db8:1::5', '2001:db8:2::5', 'fd00::1', '2a00::1'].map(ip),
   };
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryPacketRules, (rules) => {
       const normal = normalizePacketRules(rules);
       const others = [ip('203.0.113.200'), ip('2001:db8:f::ff')];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { normalizePacketRules, renderRuleTables } from '#host-network/pure';
 import {
   formatRestore,
@@ -33,8 +33,8 @@ function foreignLines(fake: FakeIptables): string[] {
     );
 }
 
-test('saved rules: from any state to any other in one restore, foreign rules bit-equal', () => {
-  fc.assert(
+test('saved rules: from any state to any other in one restore, foreign rules bit-equal', async () => {
+  await fc.assert(
     fc.property(arbitraryPacketRules, arbitraryPacketRules, (before, after) => {
       const fake = new FakeIptables();
       for (const table of ['filter', 'mangle', 'nat', 'raw']) fake.addTable(table);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ipFamily, ipFromBytes, isLvsError } from '#base';
 import {
   decodeInfo,
@@ -116,8 +116,8 @@ const servedEntry = serviceKey.chain((key) => {
 });
 
 describe('every service and real server that can be said', () => {
-  it('is the same after encoding, a kernel, and decoding', () => {
-    fc.assert(
+  it('is the same after encoding, a kernel, and decoding', async () => {
+    await fc.assert(
       fc.property(servedEntry, ({ key, config, server, serverConfig: wanted }) => {
         const client = IpvsClient.open({ libc: new FakeKernel().libc });
         const outcomes = client.apply([
@@ -137,7 +137,7 @@ describe('every service and real server that can be said', () => {
     );
   });
 
-  it('ends as a model says, whatever operations came in whatever order and batches', () => {
+  it('ends as a model says, whatever operations came in whatever order and batches', async () => {
     const keys: VirtualServiceKey[] = [
       { kind: 'mark', family: 'IPv4', mark: 1 },
       { kind: 'mark', family: 'IPv4', mark: 2 },
@@ -173,7 +173,7 @@ describe('every service and real server that can be said', () => {
         if (type === 'deleteRealServer') return { type, service, realServer };
         return { type, service, realServer, config: realServerConfig({ weight }) };
       });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(operation, { maxLength: 40 }),
         fc.integer({ min: 1, max: 64 }),
@@ -250,8 +250,8 @@ describe('the smaller codecs', () => {
     { requiredKeys: ['state', 'interface', 'syncId'], noNullPrototype: true },
   );
 
-  it('a sync daemon is the same after encoding and decoding', () => {
-    fc.assert(
+  it('a sync daemon is the same after encoding and decoding', async () => {
+    await fc.assert(
       fc.property(daemon, (wanted) => {
         const attributes = encoded((writer) => encodeSyncDaemon(writer, wanted));
         assert.ok(attributes.next());
@@ -260,15 +260,15 @@ describe('the smaller codecs', () => {
     );
   });
 
-  it('timeouts too', () => {
-    fc.assert(
+  it('timeouts too', async () => {
+    await fc.assert(
       fc.property(fc.record({ tcp: u32Value, tcpFin: u32Value, udp: u32Value }, plain), (wanted) => {
         assert.deepEqual(decodeTimeouts(encoded((writer) => encodeTimeouts(writer, wanted))), wanted);
       }),
     );
   });
 
-  it('statistics: 32 and 64 bits, every counter in its own field', () => {
+  it('statistics: 32 and 64 bits, every counter in its own field', async () => {
     const fields: (keyof TrafficStats)[] = [
       'connections',
       'packetsIn',
@@ -281,7 +281,7 @@ describe('the smaller codecs', () => {
       'bytesInPerSecond',
       'bytesOutPerSecond',
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }), { minLength: 10, maxLength: 10 }),
         (values) => {
@@ -422,17 +422,17 @@ describe('whatever bytes arrive', () => {
     }
   }
 
-  it('random ones raise nothing but an LvsError', () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodeEverything), { numRuns: 2000 });
+  it('random ones raise nothing but an LvsError', async () => {
+    await fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), decodeEverything), { numRuns: 2000 });
   });
 
-  it('valid ones with a few changed, cut or grown raise nothing but an LvsError', () => {
+  it('valid ones with a few changed, cut or grown raise nothing but an LvsError', async () => {
     const mutation = fc.record({
       sample: fc.constantFrom(...samples),
       changes: fc.array(fc.tuple(fc.nat(200), byte), { minLength: 1, maxLength: 6 }),
       length: fc.nat(220),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(mutation, ({ sample, changes, length }) => {
         const bytes = Buffer.alloc(length, 0xaa);
         sample.copy(bytes);
@@ -445,14 +445,14 @@ describe('whatever bytes arrive', () => {
     );
   });
 
-  it('a client on a kernel that garbles its answers raises nothing but an LvsError, and then goes on', () => {
+  it('a client on a kernel that garbles its answers raises nothing but an LvsError, and then goes on', async () => {
     const garbling = fc.record({
       every: fc.integer({ min: 1, max: 5 }),
       offset: fc.nat(600),
       value: byte,
       cut: fc.boolean(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(garbling, ({ every, offset, value, cut }) => {
         const kernel = new FakeKernel();
         let isGarbling = false;
@@ -512,8 +512,8 @@ describe('whatever bytes arrive', () => {
     );
   });
 
-  it('the fake itself refuses garbage with an errno', () => {
-    fc.assert(
+  it('the fake itself refuses garbage with an errno', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 20 }), fc.uint8Array({ maxLength: 60 }), (command, bytes) => {
         const { errno } = new FakeIpvs().do(command, Buffer.from(bytes));
         assert.ok(errno >= 0);

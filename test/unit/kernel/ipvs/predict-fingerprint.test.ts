@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { IpAddress } from '#base';
 import {
   ipvsTableFingerprint,
@@ -112,8 +112,8 @@ describe('the fingerprint that our own operations lead to', () => {
     { nil: undefined },
   );
 
-  it('is the same by whatever steps the table came about', () => {
-    fc.assert(
+  it('is the same by whatever steps the table came about', async () => {
+    await fc.assert(
       fc.property(fc.array(state, { minLength: 1, maxLength: 8 }), (states) => {
         let stepwise = empty;
         let before: ObservedVirtualService | undefined;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ipvsTableFingerprint } from '#ipvs';
 
 const heading = `IP Virtual Server version 1.2.1 (size=4096)
@@ -120,8 +120,8 @@ const table = fc.uniqueArray(
 );
 
 describe('the fingerprint of any table', () => {
-  it('does not depend on order or traffic', () => {
-    fc.assert(
+  it('does not depend on order or traffic', async () => {
+    await fc.assert(
       fc.property(table, fc.nat(0xffffffff), fc.nat(), (entries, connections, turn) => {
         const rotate = <T>(list: readonly T[]): T[] => {
           const at = list.length === 0 ? 0 : turn % list.length;
@@ -139,8 +139,8 @@ describe('the fingerprint of any table', () => {
     );
   });
 
-  it('differs as soon as one weight, method or scheduler does', () => {
-    fc.assert(
+  it('differs as soon as one weight, method or scheduler does', async () => {
+    await fc.assert(
       fc.property(
         table,
         fc.nat(),

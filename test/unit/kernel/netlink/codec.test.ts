@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isLvsError } from '#base';
 import { MessageReader, MessageWriter, formatErrno, kernelRejection, type AttributeReader } from '#netlink';
 import { netlinkAlign } from '../../../../src/kernel/netlink/uapi.ts';
@@ -85,8 +85,8 @@ function encodeOne(write: (writer: MessageWriter) => void): Buffer {
 
 describe('attributes', () => {
   for (const { name, value, write, bytes, read } of kinds) {
-    it(`${name}: our bytes are another's bytes, and read back`, () => {
-      fc.assert(
+    it(`${name}: our bytes are another's bytes, and read back`, async () => {
+      await fc.assert(
         fc.property(value, (any) => {
           const encoded = encodeOne((writer) => write(writer, any as never));
           assert.equal(

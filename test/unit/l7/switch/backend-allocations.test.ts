@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   allocateBackends,
   releaseSections,
@@ -21,8 +21,8 @@ const backend = fc.record({
 const backends = fc.uniqueArray(backend, { maxLength: 30, selector: ({ key }) => key });
 
 describe('places of backends', () => {
-  it('have all servers, and keep numbers and slots while they are used', () => {
-    fc.assert(
+  it('have all servers, and keep numbers and slots while they are used', async () => {
+    await fc.assert(
       fc.property(fc.array(backends, { minLength: 2, maxLength: 6 }), (steps) => {
         let last: readonly BackendAllocation[] = [];
         for (const wanted of steps) {
@@ -71,9 +71,9 @@ it('unused sections leave HAProxy, and their numbers are used again', () => {
 });
 
 describe('shares', () => {
-  it('are 100 parts, none further than one from its weight, and none of them nothing', () => {
+  it('are 100 parts, none further than one from its weight, and none of them nothing', async () => {
     const weights = fc.array(fc.nat(1_000_000), { minLength: 1, maxLength: 16 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         weights.filter((list) => list.some((weight) => weight > 0)),
         (list) => {

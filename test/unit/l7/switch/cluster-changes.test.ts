@@ -1,7 +1,7 @@
 /** A translation that follows the watches of a cluster equals a new one. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   connectCluster,
   endpointSliceType,
@@ -112,7 +112,9 @@ onEveryServer(
       const seen = { followed: 0, withServers: 0, withExcess: 0 };
       const written = new Map<string, number>();
       // The seed is fixed, so that the history is known to have each case. Events may lag behind it.
-      for (const [index, [action, ...args]] of fc.sample(edits, { numRuns: 150, seed: 1 }).entries()) {
+      for (const [index, [action, ...args]] of (
+        await fc.sample(edits, { numRuns: 150, seed: 1 })
+      ).entries()) {
         await actions[action](...args);
         if (action === 'route') written.set(args[0], args[4]);
         if (action === 'remove') written.delete(args[1]);

@@ -1,7 +1,7 @@
 /** A translation that follows changes equals a new one, and no request sees half of the edits that lead to it. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseResource } from '#api';
 import { matchingHostPatterns } from '#gateway/pure';
 import { makeCertificate } from '#http-server';
@@ -184,7 +184,7 @@ function isHalfSeen(before, after, mapEdits): boolean {
   return isSeen;
 }
 
-it('a folder that changes step by step gives what a new process would compute, without a wrong moment', () => {
+it('a folder that changes step by step gives what a new process would compute, without a wrong moment', async () => {
   const counts = { followed: 0, renewed: 0, halfSeenInReverse: 0 };
   const history = fc.property(fc.array(step, { minLength: 10, maxLength: 10 }), (steps) => {
     const objects = new Map();
@@ -219,7 +219,7 @@ it('a folder that changes step by step gives what a new process would compute, w
       last = desired;
     }
   });
-  fc.assert(history, { numRuns: Number(process.env['LVS_FUZZ_RUNS'] ?? 25) });
+  await fc.assert(history, { numRuns: Number(process.env['LVS_FUZZ_RUNS'] ?? 25) });
   assert.ok(counts.followed > counts.renewed / 2, JSON.stringify(counts));
   assert.equal(counts.halfSeenInReverse, 1, 'the negative control: the order of the edits matters');
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { gatewayControllerName, makeQuotas, parseGateway, parseHttpRoute, type HttpRoute } from '#cluster';
 import {
   attachRoutes,
@@ -204,7 +204,7 @@ function precedenceOf(
   return isMatch ? ranks.join(' ') : undefined;
 }
 
-it('namespace b takes no request of namespace a, except by precedence', () => {
+it('namespace b takes no request of namespace a, except by precedence', async () => {
   const seen = { refusals: 0, kept: 0, taken: 0 };
   const shapes = fc.array(shape, { minLength: 1, maxLength: 4 });
   const edits = fc.array(fc.tuple(fc.nat(3), shape), { minLength: 3, maxLength: 6 });
@@ -247,6 +247,6 @@ it('namespace b takes no request of namespace a, except by precedence', () => {
     }
   });
   // The seed is fixed, so that the histories are known to have each case.
-  fc.assert(property, { numRuns: 20, seed: 1 });
+  await fc.assert(property, { numRuns: 20, seed: 1 });
   assert.ok(seen.refusals > 10 && seen.kept > 100 && seen.taken > 10, JSON.stringify(seen));
 });

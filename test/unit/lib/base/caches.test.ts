@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, mock } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inAnyOrder } from '../../balancing/plan/world.ts';
 import { Caches, hasSameFields, withEdits } from '#base';
 
@@ -45,12 +45,12 @@ describe('Caches', () => {
   const nameOf = ({ size }: Item) => `${size}`;
   const sizeOf = ({ size }: Item) => size;
 
-  it('derives from edits what the whole map gives, also in a copy that goes its own way', () => {
+  it('derives from edits what the whole map gives, also in a copy that goes its own way', async () => {
     const edits = fc.array(fc.tuple(fc.nat(60), fc.option(fc.nat(9), { freq: 3 })), {
       maxLength: 40,
       size: 'max',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(edits, fc.nat(2), fc.nat())), (steps) => {
         const lines = [new Caches()];
         let map: ReadonlyMap<number, Item> = new Map();

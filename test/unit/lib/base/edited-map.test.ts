@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { inOrderOf, listEdits, createMapSum, withEdits } from '#base';
 
 describe('a map with edits', () => {
   const keys = Array.from({ length: 300 }, (_, key) => key);
 
-  it('reads like a copy, and leaves every earlier map as it was', () => {
+  it('reads like a copy, and leaves every earlier map as it was', async () => {
     const history = fc.array(fc.array(fc.tuple(fc.nat(299), fc.record({ weight: fc.nat() }))), {
       size: 'large',
     });
-    fc.assert(
+    await fc.assert(
       fc.property(history, (steps) => {
         let copy = new Map(keys.map((key) => [key, { weight: 0 }]));
         let map: ReadonlyMap<number, { weight: number }> = copy;
@@ -36,9 +36,9 @@ describe('a map with edits', () => {
     );
   });
 
-  it('tells how any two of its versions differ, and what they add up to', () => {
+  it('tells how any two of its versions differ, and what they add up to', async () => {
     const edits = fc.array(fc.tuple(fc.nat(299), fc.record({ weight: fc.nat(9) })), { minLength: 1 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(), edits), { minLength: 2 }), (steps) => {
         const first = new Map(keys.map((key) => [key, { weight: 1 }]));
         const versions = [withEdits(first, new Map([[0, { weight: 2 }]]))];

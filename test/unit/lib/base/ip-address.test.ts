@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   compareIpAddresses,
   formatCidr,
@@ -110,8 +110,8 @@ describe('parseIpAddress refuses', () => {
 });
 
 describe('addresses', () => {
-  it('survive parsing, bytes and numbers unchanged', () => {
-    fc.assert(
+  it('survive parsing, bytes and numbers unchanged', async () => {
+    await fc.assert(
       fc.property(address, (ip) => {
         assert.equal(parseIpAddress(ip), ip);
         assert.equal(ipFromBytes(ipToBytes(ip)), ip);
@@ -120,8 +120,8 @@ describe('addresses', () => {
     );
   });
 
-  it('have one text each, however the bytes were written', () => {
-    fc.assert(
+  it('have one text each, however the bytes were written', async () => {
+    await fc.assert(
       fc.property(addressOf('IPv6'), (ip) => {
         const groups = [...ipToBytes(ip)].map((b) => b.toString(16).padStart(2, '0').toUpperCase());
         const long = groups.reduce((text, b, i) => text + (i > 0 && i % 2 === 0 ? ':' : '') + b, '');
@@ -130,8 +130,8 @@ describe('addresses', () => {
     );
   });
 
-  it('order by family, then by number', () => {
-    fc.assert(
+  it('order by family, then by number', async () => {
+    await fc.assert(
       fc.property(address, address, (a, b) => {
         const expected =
           ipFamily(a) === ipFamily(b)
@@ -188,8 +188,8 @@ describe('parseCidr', () => {
   for (const [text, message] of bad)
     it(`refuses ${text}`, () => assert.throws(() => parseCidr(text), invalid(message)));
 
-  it('holds exactly the addresses that share its leading bits', () => {
-    fc.assert(
+  it('holds exactly the addresses that share its leading bits', async () => {
+    await fc.assert(
       fc.property(addressAndPrefix, address, ({ ip, prefixLength }, other) => {
         const cidr = { address: maskAddress(ip, prefixLength), prefixLength };
         const shift = BigInt(ipBits(ipFamily(ip)) - prefixLength);
@@ -202,8 +202,8 @@ describe('parseCidr', () => {
     );
   });
 
-  it('accepts what formatCidr wrote', () => {
-    fc.assert(
+  it('accepts what formatCidr wrote', async () => {
+    await fc.assert(
       fc.property(addressAndPrefix, ({ ip, prefixLength }) => {
         const network = maskAddress(ip, prefixLength);
         fc.pre(tryParseIpAddress(network) !== undefined);
@@ -239,8 +239,8 @@ describe('parseIpRange', () => {
   for (const [text, message] of bad)
     it(`refuses ${text}`, () => assert.throws(() => parseIpRange(text), invalid(message)));
 
-  it('holds exactly the addresses between its ends', () => {
-    fc.assert(
+  it('holds exactly the addresses between its ends', async () => {
+    await fc.assert(
       fc.property(
         family.chain((f) => fc.tuple(addressOf(f), addressOf(f))),
         address,
@@ -256,8 +256,8 @@ describe('parseIpRange', () => {
     );
   });
 
-  it('of a CIDR is the CIDR', () => {
-    fc.assert(
+  it('of a CIDR is the CIDR', async () => {
+    await fc.assert(
       fc.property(addressAndPrefix, address, ({ ip, prefixLength }, other) => {
         const network = maskAddress(ip, prefixLength);
         fc.pre(tryParseIpAddress(network) !== undefined);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isJsonSubset, isEqualJson, keepEqualItems, keepIfEqual } from '#base';
 
 describe('equality of JSON', () => {
@@ -38,9 +38,9 @@ describe('keepIfEqual', () => {
   });
 });
 
-it('a list that is read again keeps each item that it had, and itself if it is equal', () => {
+it('a list that is read again keeps each item that it had, and itself if it is equal', async () => {
   const lists = fc.uniqueArray(fc.nat(5)).map((list) => list.map((value) => ({ value })));
-  fc.assert(
+  await fc.assert(
     fc.property(lists, lists, (before, after) => {
       const kept = keepEqualItems(before, after, ({ value }) => value % 2);
       assert.deepEqual(kept, after);

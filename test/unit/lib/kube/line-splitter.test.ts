@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LineSplitter } from '../../../../src/lib/kube/line-splitter.ts';
 
 function split(bytes: Uint8Array, cuts: readonly number[], longestBytes = 1000): string[] {
@@ -18,9 +18,9 @@ function split(bytes: Uint8Array, cuts: readonly number[], longestBytes = 1000):
 }
 
 describe('line splitter', () => {
-  it('gives the same lines wherever the chunks are cut, in the middle of a character too', () => {
+  it('gives the same lines wherever the chunks are cut, in the middle of a character too', async () => {
     const line = fc.string({ unit: fc.constantFrom('a', '"', 'é', '漢', '🐧'), minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line), fc.array(fc.nat(400), { maxLength: 12 }), (lines, cuts) => {
         const bytes = Buffer.from(lines.map((text) => `${text}\n`).join(''));
         assert.deepEqual(split(bytes, cuts), lines);

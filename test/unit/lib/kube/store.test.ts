@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Store, type MalformedObject, type StoreEntry } from '#kube';
 import { isOlderVersion } from '../../../../src/lib/kube/store.ts';
 
@@ -215,7 +215,7 @@ describe('store', () => {
     assert.deepEqual(changes.slice(3), ['changed a', 'removed b', 'removed c by absence']);
   });
 
-  it('has in its indexes what a search through all objects finds', () => {
+  it('has in its indexes what a search through all objects finds', async () => {
     const key = fc.constantFrom('a', 'b', 'c', 'd');
     const tags = fc.uniqueArray(fc.constantFrom('x', 'y', 'z'));
     const uid = fc.constantFrom('1', '2');
@@ -230,7 +230,7 @@ describe('store', () => {
         version: fc.nat(50),
       }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
         const { store } = openStore();
         for (const one of steps) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { WorkQueue, type WorkQueueOptions, type WorkResult } from '#kube';
 import { FakeTime, settle } from './fake-time.ts';
 import { refusal } from './memory-transport.ts';
@@ -315,7 +315,7 @@ describe('work queue', () => {
       }),
     );
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { maxLength: 40 }), async (steps) => {
+      fc.property(fc.array(step, { maxLength: 40 }), async (steps) => {
         const { queue, time, open, begun } = openQueue({ workers: 2, retries: 1000, longestDelayMs: 400 });
         const added = new Map<string, number>();
         const endJob = (job: Job | undefined, how: string): void => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseResource, schedulerNames } from '#api';
 import { schedulerFlagNames } from '../../../../src/objects/api/virtual-service/virtual-service.ts';
 import { onRealServer } from '../../../apiserver/environment.ts';
@@ -167,7 +167,7 @@ onRealServer(
       it(`is judged alike: ${kind}`, async () => {
         const seen = { accepted: 0, refused: 0 };
         await fc.assert(
-          fc.asyncProperty(objects, async (object) => {
+          fc.property(objects, async (object) => {
             const result = parseResource(object);
             seen[result.ok ? 'accepted' : 'refused'] += 1;
             const { problems } = await admit(server, object);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseResource, readObjectRef, schedulerNames } from '#api';
 import { apiVersion } from '../../../support/objects.ts';
 import { addressPool, realServer, realServerSlice, virtualService } from './objects.ts';
@@ -233,8 +233,8 @@ describe('parseResource gives a complete object', () => {
 });
 
 describe('parseResource and hostile input', () => {
-  it('never throws, and a refusal always says why', () => {
-    fc.assert(
+  it('never throws, and a refusal always says why', async () => {
+    await fc.assert(
       fc.property(
         fc.object({ maxDepth: 4, withNullPrototype: true }),
         fc.anything({ maxDepth: 3 }),

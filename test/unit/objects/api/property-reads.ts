@@ -1,7 +1,7 @@
 /** Asks the compiler which properties the sources read. It tells `hooks[].port` from every other `port`. */
 import { join } from 'node:path';
-import { SyntaxKind, type Node } from 'typescript/unstable/ast';
-import { API, type Project, type Symbol as Property } from 'typescript/unstable/sync';
+import { SyntaxKind, type Node } from 'typescript/ast';
+import { API, type Project, type Symbol as Property } from 'typescript/sync';
 import { projectRoot } from '../../../source/source-text.ts';
 
 /** Mapped types such as `Pick` copy a property, but keep its declaration. */
@@ -20,7 +20,7 @@ export function findUnread(
   const api = new API({ cwd: projectRoot });
   try {
     const [project] = api
-      .updateSnapshot({ openProjects: [join(projectRoot, 'tsconfig.source.json')] })
+      .createSnapshot({ openProjects: [join(projectRoot, 'tsconfig.source.json')] })
       .getProjects();
     const parse = (file: string) => project.program.getSourceFile(join(projectRoot, file));
     const root = parse(type.file).statements.find(({ name }) => name?.text === type.name).name;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   withRealServerSummaries,
   withVirtualServiceSummaries,
@@ -68,14 +68,14 @@ describe('a status', () => {
     assert.deepEqual(readVirtualServiceStatus({ status }), virtualServiceStatus);
   });
 
-  it('never makes a reader throw', () => {
+  it('never makes a reader throw', async () => {
     const readers = [
       readVirtualServiceStatus,
       readRealServerStatus,
       readAddressPoolStatus,
       readDirectorStatus,
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.object({ maxDepth: 4, withNullPrototype: true }), fc.anything(), (status, anything) => {
         for (const read of readers) {
           assert.deepEqual(read({ status }).conditions, []);

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeText } from '../../../../src/objects/manifests/decode-text.ts';
 import { readTextFile } from '../../../../src/objects/manifests/read-file.ts';
 import { temporaryFolder } from './temporary-folder.ts';
@@ -13,8 +13,8 @@ const codePoint = fc.oneof(fc.integer({ min: 1, max: 0xd7ff }), fc.integer({ min
 const anyText = fc.array(codePoint).map((points) => String.fromCodePoint(...points));
 
 describe('decodeText', () => {
-  it('gives back every text that has no zero byte', () => {
-    fc.assert(
+  it('gives back every text that has no zero byte', async () => {
+    await fc.assert(
       fc.property(anyText, (text) => {
         fc.pre(!/[\ufeff\r]/.test(text));
         assert.deepEqual(decodeText(new TextEncoder().encode(text)), { ok: true, text });
@@ -35,8 +35,8 @@ describe('decodeText', () => {
     assert.deepEqual(decodeText(written), { ok: true, text: 'a\nb\nc\nd\n' });
   });
 
-  it('finds the first byte that is not UTF-8', () => {
-    fc.assert(
+  it('finds the first byte that is not UTF-8', async () => {
+    await fc.assert(
       fc.property(fc.stringMatching(/^[aäδ\n]*$/), fc.stringMatching(/^[aä]*$/), (before, after) => {
         const head = Buffer.from(before);
         const decoded = decodeText(Buffer.concat([head, Uint8Array.of(0xff), Buffer.from(after)]));

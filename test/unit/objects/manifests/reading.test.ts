@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseManifestDocument } from '../../../../src/objects/manifests/manifest-document.ts';
 import type { ManifestFile } from '../../../../src/objects/manifests/manifest-file.ts';
 import {
@@ -46,10 +46,10 @@ describe('a reading that is made from the last one', () => {
     scheduler: fc.constantFrom('rr', 'lc'),
   });
 
-  it('equals one that is made from all files, and so do its lists of resources', () => {
+  it('equals one that is made from all files, and so do its lists of resources', async () => {
     const history = fc.array(fc.array(step, { maxLength: 2 }), { minLength: 15, maxLength: 20 });
     let regrouped = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(history, (bursts) => {
         const files = new Map([['z', fileOf('z', [serviceYaml('z')])]]);
         let last: Parameters<typeof combineFiles>[1];

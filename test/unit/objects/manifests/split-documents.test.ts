@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { positionOfOffset } from '../../../../src/objects/manifests/position.ts';
 import { splitDocuments } from '../../../../src/objects/manifests/split-documents.ts';
 import { parseYaml } from '../../../../src/objects/manifests/yaml.ts';
@@ -26,8 +26,8 @@ const text = fc.array(line, { maxLength: 20 }).map((lines) => lines.join('\n'));
 const split = (whole: string) => splitDocuments(whole) ?? [];
 
 describe('splitDocuments', () => {
-  it('loses nothing and counts lines right', () => {
-    fc.assert(
+  it('loses nothing and counts lines right', async () => {
+    await fc.assert(
       fc.property(text, (whole) => {
         const pieces = split(whole);
         assert.equal(pieces.map((piece) => piece.text).join(''), whole);
@@ -40,9 +40,9 @@ describe('splitDocuments', () => {
     );
   });
 
-  it('gives the same values, piece by piece, as the parser gives for the whole', () => {
+  it('gives the same values, piece by piece, as the parser gives for the whole', async () => {
     let valid = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(text, (whole) => {
         const documents = parseYaml(whole);
         if (documents.some(({ problem }) => problem !== undefined)) return;

@@ -25,8 +25,9 @@ class Host {
     );
   };
   removeAddresses = (addresses) => this.releaseVips(addresses.map(({ ip, device }) => ({ vip: ip, device })));
-  setVipLifetime = (bindings, seconds) =>
-    void (bindings.length > 0 && (this.limit = `${bindings[0].device} ${seconds}`));
+  setVipLifetime = (bindings, seconds) => {
+    if (bindings.length > 0) this.limit = `${bindings[0].device} ${seconds}`;
+  };
   probeDuplicates = (bindings) => void (this.probed = bindings);
   receiveAddressAnnouncements = (isOurs) =>
     new Map([...this.claims].filter(([ip]) => this.probed && isOurs(ip)));

@@ -129,8 +129,9 @@ describe('the ring of directors', () => {
   it('relays nothing from nftables while the TTL of iptables is too low for the ring', async () => {
     const director = directorWith({ speaking: [] });
     const membersInIptables: number[] = [];
-    const keep = ({ isJoining }) =>
-      void (isJoining || membersInIptables.push(director.rules.ring.members.length));
+    const keep = ({ isJoining }) => {
+      if (!isJoining) membersInIptables.push(director.rules.ring.members.length);
+    };
     director.ringTable = { isAvailable: true, keep };
     await director.run(1);
     director.speaking = [first, third];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   failed,
   passed,
@@ -77,8 +77,8 @@ describe('a verdict', () => {
     assert.equal(nextCheckState(checkState, voidOutcome('LocalResources'), policy, 1), checkState);
   });
 
-  it('turns exactly when a row of contradictions reaches its threshold', () => {
-    fc.assert(
+  it('turns exactly when a row of contradictions reaches its threshold', async () => {
+    await fc.assert(
       fc.property(
         fc.boolean(),
         fc.array(fc.constantFrom('p', 'f', 'v'), { maxLength: 40 }),

@@ -127,7 +127,12 @@ describe('a checker whose thread fails', () => {
         const mine: ProberCommand[] = [];
         orders.push(mine);
         events.push(workerEvents);
-        return { post: (order) => mine.push(order), terminate: async () => void terminated++ };
+        return {
+          post: (order) => mine.push(order),
+          terminate: async () => {
+            terminated++;
+          },
+        };
       },
     });
     return { time, orders, events, checker, terminated: () => terminated };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dampCheckState, newFlapHistory } from '../../../../../src/balancing/health/policy/flap-damping.ts';
 import {
   detectIsolation,
@@ -42,8 +42,8 @@ describe('flap damping', () => {
     );
   });
 
-  it('falls are never held back', () => {
-    fc.assert(
+  it('falls are never held back', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.boolean(), { maxLength: 200 }), (script) => {
         let history = newFlapHistory(true);
         for (const [second, isUp] of script.entries()) {
@@ -55,8 +55,8 @@ describe('flap damping', () => {
     );
   });
 
-  it('a flapping server costs at most 2 changes in any minute, once it has fallen twice', () => {
-    fc.assert(
+  it('a flapping server costs at most 2 changes in any minute, once it has fallen twice', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 4, maxLength: 60 }), (gaps) => {
         let at = 0;
         const changes = changesOf(
@@ -217,8 +217,8 @@ describe('quorum', () => {
     it(scenario, () => assert.equal(isQuorumMet(policy, members(up, 5), was), expected));
   }
 
-  it('more servers never lose it', () => {
-    fc.assert(
+  it('more servers never lose it', async () => {
+    await fc.assert(
       fc.property(
         fc.constantFrom('Servers' as const, 'Weight' as const),
         fc.boolean(),
@@ -252,8 +252,8 @@ describe('slow start', () => {
     assert.deepEqual(weights, [10, 10, 20, 60, 100, 110]);
   });
 
-  it('is monotone, never 0 for a server with weight, and names a step that is ahead', () => {
-    fc.assert(
+  it('is monotone, never 0 for a server with weight, and names a step that is ahead', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 1000 }),
         fc.integer({ min: 1, max: 600_000 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { probeKey } from '../../../../../src/balancing/health/probe-spec.ts';
 import {
   noSharing,
@@ -106,7 +106,7 @@ describe('sharing', () => {
     assert.deepEqual(addedCounters[0]?.start, { kind: 'new', initialState: 'Up' });
   });
 
-  it('keeps probes, counters and checks consistent through any sequence of changes', () => {
+  it('keeps probes, counters and checks consistent through any sequence of changes', async () => {
     const anyCheck: fc.Arbitrary<Check> = fc.record({
       id: fc.constantFrom('a', 'b', 'c', 'd', 'e'),
       probe: fc
@@ -118,7 +118,7 @@ describe('sharing', () => {
     const states = fc.array(fc.uniqueArray(anyCheck, { selector: ({ id }) => id, maxLength: 5 }), {
       maxLength: 8,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(states, (sequence) => {
         let sharing = noSharing;
         const probes = new Set<number>();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   firstProbeDelayMs,
   jitterShare,
@@ -22,8 +22,8 @@ describe('the spread of probes', () => {
     assert.ok(Math.max(...slots) <= 240 && Math.min(...slots) >= 160, slots.join(' '));
   });
 
-  it('a probe keeps its pace, however long it takes: each turn is one interval after the last, give or take jitter', () => {
-    fc.assert(
+  it('a probe keeps its pace, however long it takes: each turn is one interval after the last, give or take jitter', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(100_000),
         fc.integer({ min: 1000, max: 60_000 }),
@@ -49,8 +49,8 @@ describe('the spread of probes', () => {
     );
   });
 
-  it('never sooner than half an interval, less jitter, and never later than one and a half', () => {
-    fc.assert(
+  it('never sooner than half an interval, less jitter, and never later than one and a half', async () => {
+    await fc.assert(
       fc.property(
         fc.nat(10_000),
         fc.double({ min: 0, max: 1e9, noNaN: true }),

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { prepareByteSearch } from '../../../../../src/balancing/health/probes/byte-search.ts';
 
 describe('a search for bytes', () => {
-  it('finds what Buffer.includes finds, in whatever pieces the text comes', () => {
+  it('finds what Buffer.includes finds, in whatever pieces the text comes', async () => {
     const letters = (maxLength: number) => fc.string({ unit: fc.constantFrom('a', 'b'), maxLength });
-    fc.assert(
+    await fc.assert(
       fc.property(letters(6), fc.array(letters(8), { maxLength: 6 }), (wanted, pieces) => {
         const search = prepareByteSearch(Buffer.from(wanted))();
         const isFound = pieces.some((piece) => search.push(Buffer.from(piece))) || search.end();

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseIpAddress } from '#base';
 import {
   decodeDnsResponse,
@@ -111,9 +111,9 @@ describe('DNS', () => {
     assert.equal(formatRecord('TXT', '"v=spf1 -all"'), formatRecord('TXT', 'v=spf1 -all'));
   });
 
-  it('bytes of any kind give a reading and never an exception', () => {
+  it('bytes of any kind give a reading and never an exception', async () => {
     const flip = fc.array(fc.tuple(fc.nat(answer.length - 1), fc.nat(255)), { maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(flip, fc.nat(answer.length), (changes, length) => {
         const changed = Uint8Array.from(answer);
         for (const [at, value] of changes) changed[at] = value;
@@ -121,7 +121,7 @@ describe('DNS', () => {
       }),
       { numRuns: 20_000 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 600 }), (noise) => {
         const message = Uint8Array.from([0x12, 0x34, 0x81, 0x80, 0, 1, 0, 9, 0, 0, 0, 0, ...noise]);
         decodeDnsResponse(message, spec, 0x1234);
@@ -158,8 +158,8 @@ describe('gRPC health', () => {
     it(scenario, () => assert.equal(checkGrpcHealthResponse(bytes(frame)), reason));
   }
 
-  it('never throws', () => {
-    fc.assert(
+  it('never throws', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 40 }), (body) => {
         checkGrpcHealthResponse(Uint8Array.from([0, 0, 0, 0, body.length, ...body]));
       }),
@@ -196,7 +196,7 @@ describe('ICMP echo', () => {
     assert.equal(internetChecksum(request), 0);
   });
 
-  it('the reply to it is recognised, and nothing else', () => {
+  it('the reply to it is recognised, and nothing else', async () => {
     const reply = encodeEchoRequest('IPv4', { id: 0x1234, sequence: 7 });
     reply[0] = 0;
     const ipHeader = [0x45, ...Array.from({ length: 19 }, () => 0)];
@@ -210,7 +210,9 @@ describe('ICMP echo', () => {
     assert.deepEqual(decodeEchoReply('IPv6', request), { id: 1, sequence: 2 });
     request[20] = 0;
     assert.equal(decodeEchoReply('IPv6', request), undefined);
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 80 }), (noise) => void decodeEchoReply('IPv4', noise)));
+    await fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 80 }), (noise) => void decodeEchoReply('IPv4', noise)),
+    );
   });
 });
 
@@ -236,8 +238,8 @@ describe('an HTTP request', () => {
     assert.equal(text.match(/user-agent/gi)?.length, 1);
   });
 
-  it('is one request line and one empty line, or none at all, whatever is put into it', () => {
-    fc.assert(
+  it('is one request line and one empty line, or none at all, whatever is put into it', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: 'binary-ascii' }),
         fc.string({ unit: 'binary-ascii' }),
@@ -340,12 +342,12 @@ describe('an HTTP response', () => {
     assert.equal(read('HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\n', 3, 'HEAD'), '200 ');
   });
 
-  it('damaged in any way is read the same in one piece and in many, and never throws', () => {
+  it('damaged in any way is read the same in one piece and in many, and never throws', async () => {
     const good = Buffer.from(
       'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\nA: b\r\n\r\n3\r\nabc\r\n0\r\n\r\n',
       'latin1',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(fc.nat(good.length - 1), fc.nat(255)), { maxLength: 5 }),
         fc.integer({ min: 1, max: 9 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { healthCheckSchema } from '../../../../../src/objects/api/virtual-service/health-check.ts';
 import type { StreamSearch } from '../../../../../src/balancing/health/probes/byte-search.ts';
 import {
@@ -71,7 +71,7 @@ describe('a pattern', () => {
   for (const [pattern, problem] of refused)
     it(`refuses ${pattern}`, () => assert.match(patternProblem(pattern) ?? 'accepted', problem));
 
-  it('finds what V8 finds', () => {
+  it('finds what V8 finds', async () => {
     const atom = fc.constantFrom('a', 'b', '.', '[ab]', '[^b]', 'a|b', '', '^', '$', String.raw`\b`);
     const pattern = fc.letrec<{ node: string }>((tie) => ({
       node: fc.oneof(
@@ -85,7 +85,7 @@ describe('a pattern', () => {
       ),
     })).node;
     const text = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\n'), maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(pattern, text, (source, subject) => {
         if (patternProblem(source) !== undefined) return;
         const expected = new RegExp(source).test(subject);
@@ -97,8 +97,8 @@ describe('a pattern', () => {
     );
   });
 
-  it('never throws, whatever it is given', () => {
-    fc.assert(
+  it('never throws, whatever it is given', async () => {
+    await fc.assert(
       fc.property(fc.string({ maxLength: 60 }), (source) => void patternProblem(source)),
       { numRuns: 1000 },
     );

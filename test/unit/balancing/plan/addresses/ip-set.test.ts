@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   ipBits,
   ipFromBigInt,
@@ -20,14 +20,14 @@ const address = (family: IpFamily) =>
 
 describe('a set of addresses', () => {
   for (const family of ['IPv4', 'IPv6'] as const) {
-    it(`holds what lies between the ends of its networks and ranges, ${family}`, () => {
+    it(`holds what lies between the ends of its networks and ranges, ${family}`, async () => {
       const network = fc
         .tuple(address(family), fc.integer({ min: ipBits(family) - 6, max: ipBits(family) }))
         .map(([ip, length]) => parseCidr(`${maskAddress(ip, length)}/${length}`));
       const range = fc
         .tuple(address(family), address(family))
         .map(([a, b]) => (ipToBigInt(a) <= ipToBigInt(b) ? { first: a, last: b } : { first: b, last: a }));
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(network), fc.array(range), address(family), (cidrs, ranges, ip) => {
           const isInside = [...cidrs.map(rangeOfCidr), ...ranges].some(
             ({ first, last }) => ipToBigInt(first) <= ipToBigInt(ip) && ipToBigInt(ip) <= ipToBigInt(last),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { RealServerResource } from '#api';
 import { parseIpAddress } from '#base';
 import {
@@ -282,8 +282,8 @@ function assertEqualToDesired({ host, desired, ownedServices }: ModelDirector): 
 }
 
 describe('any table, any list, any hands', () => {
-  it('ends in the goal, keeps somebody to answer, touches nothing foreign, and then rests', () => {
-    fc.assert(
+  it('ends in the goal, keeps somebody to answer, touches nothing foreign, and then rests', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.tuple(anyList, fc.array(hand, { maxLength: 6 })), { minLength: 1, maxLength: 4 }),
         (story) => {
@@ -302,8 +302,8 @@ describe('any table, any list, any hands', () => {
     );
   });
 
-  it('a crash after any change, with or without its ledger, converges to the same', () => {
-    fc.assert(
+  it('a crash after any change, with or without its ledger, converges to the same', async () => {
+    await fc.assert(
       fc.property(anyList, anyList, fc.nat(), fc.boolean(), (first, second, at, isLedgerLost) => {
         const director = new ModelDirector();
         director.read(first).pass();

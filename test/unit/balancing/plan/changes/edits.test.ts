@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Caches } from '#base';
 import { addressPool, desire, inAnyOrder, ModelDirector, realServer, virtualService } from '../world.ts';
 
@@ -49,8 +49,8 @@ describe('a director that updates its last results', () => {
     if (how === 'lost flag') host.table.set(key, { ...service, config: { ...service.config, flags: 0 } });
   }
 
-  it('desires and changes what a new director would', () => {
-    fc.assert(
+  it('desires and changes what a new director would', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { minLength: 15, maxLength: 30 }), (steps) => {
         const director = new ModelDirector();
         let [virtualServices, realServers] = [services, firstServers];

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Caches } from '#base';
 import {
   addressPool,
@@ -69,7 +69,7 @@ describe('what is remembered between calls', () => {
     facts: fc.constantFrom(facts, { ...facts, ownAddresses: [], reservedCidrs: [], uplinks: [] }),
   });
 
-  it('changes no answer when objects are edited in their place, or move to another VirtualService', () => {
+  it('changes no answer when objects are edited in their place, or move to another VirtualService', async () => {
     const fixed = {
       virtualServices: [0, 2].flatMap((index) => services[index] ?? []),
       addressPools: pools.slice(1, 2),
@@ -81,7 +81,7 @@ describe('what is remembered between calls', () => {
       of: owner,
       value: fc.integer({ min: 3, max: 9 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(edit, { maxLength: 8 }), (edits) => {
         let realServers = [0, 1, 2].map((index) => podServer(`pods-${index}`, 'a'));
         let realServerSlices = realServers.map((pod, index) => slice(pod, [`10.0.${index}.3`]));
@@ -97,8 +97,8 @@ describe('what is remembered between calls', () => {
     );
   });
 
-  it('changes no answer', () => {
-    fc.assert(
+  it('changes no answer', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.oneof(call, clusterCall), { minLength: 2, maxLength: 8 }), (calls) => {
         for (const input of calls) {
           const remembered = desire(input);

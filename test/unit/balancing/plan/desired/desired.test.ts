@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseCidr, parseIpAddress } from '#base';
 import { serviceFlags } from '#ipvs/pure';
 import { ownerFlag, type DesiredStateInput } from '#plan';
@@ -546,7 +546,7 @@ describe('what is programmed', () => {
     );
   });
 
-  it('gives the same answer in any order of the objects', () => {
+  it('gives the same answer in any order of the objects', async () => {
     const input = {
       virtualServices: [
         web,
@@ -574,7 +574,7 @@ describe('what is programmed', () => {
       vips: state.vips.toSorted((a, b) => (a.vip < b.vip ? -1 : 1)),
     });
     const expected = normal(desire(input));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.shuffledSubarray(input.virtualServices, { minLength: 5 }),
         fc.shuffledSubarray(input.realServers, { minLength: 4 }),

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { desire, realServer, virtualService } from '../world.ts';
 import { HealthWorld } from './health-world.ts';
 
@@ -12,7 +12,7 @@ const objects = (spec: object, ...backups: object[]) => ({
 const backup = (more = {}, addresses = rips(8, 9)) =>
   realServer('page', 'web', addresses, { backup: true, ...more });
 
-it('a backup gets clients exactly when a sorry server would, and never while it is down', () => {
+it('a backup gets clients exactly when a sorry server would, and never while it is down', async () => {
   const specs = fc.record({
     quorum: fc.record({ minimum: fc.integer({ min: 1, max: 3 }) }),
     onFailure: fc.constantFrom('Quiesce', 'Remove'),
@@ -20,7 +20,7 @@ it('a backup gets clients exactly when a sorry server would, and never while it 
   const steps = fc.array(fc.tuple(fc.constantFrom('up', 'down'), fc.constantFrom(1, 2, 3, 8, 9)), {
     minLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(specs, steps, (spec, history) => {
       const ours = new HealthWorld(objects(spec, backup({ weight: 1 }))).up();
       const sorry = new HealthWorld(objects({ ...spec, sorryServer: { addresses: rips(8, 9) } })).up();

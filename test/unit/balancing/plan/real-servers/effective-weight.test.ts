@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { advisedToKernelWeight } from '#plan';
 import { toSchedulerWeights } from '../../../../../src/balancing/plan/real-servers/effective-weight.ts';
 
@@ -48,9 +48,9 @@ describe('kernel weights', () => {
     it(name, () => assert.deepEqual(toSchedulerWeights(scheduler, configured), expected));
   }
 
-  it('sh: proportions in the kernel table are as configured, within a tenth or two buckets', () => {
+  it('sh: proportions in the kernel table are as configured, within a tenth or two buckets', async () => {
     const weights = fc.array(fc.integer({ min: 1, max: 1000 }), { minLength: 1, maxLength: 32 });
-    fc.assert(
+    await fc.assert(
       fc.property(weights, (configured) => {
         const programmed = toSchedulerWeights('sh', configured);
         const buckets = bucketsOf(programmed);
@@ -70,9 +70,9 @@ describe('kernel weights', () => {
     );
   });
 
-  it('sh: the sum stays within the table, zero stays zero, others stay above', () => {
+  it('sh: the sum stays within the table, zero stays zero, others stay above', async () => {
     const weights = fc.array(fc.integer({ min: 0, max: 1000 }), { minLength: 1, maxLength: 200 });
-    fc.assert(
+    await fc.assert(
       fc.property(weights, (configured) => {
         const programmed = toSchedulerWeights('sh', configured);
         const round = programmed.reduce((sum, weight) => sum + Math.max(1, weight), 0);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { HealthWorld, service } from '../health/health-world.ts';
 import { desire, realServer, virtualService } from '../world.ts';
 
@@ -48,12 +48,12 @@ describe('a weight that a group of servers has together', () => {
     assert.deepEqual(each, [11, 2]);
   });
 
-  it('keeps its share whatever the number of servers', () => {
+  it('keeps its share whatever the number of servers', async () => {
     const share = fc.record({
       weight: fc.integer({ min: 1, max: 1000 }),
       servers: fc.integer({ min: 1, max: 60 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(share, { minLength: 2, maxLength: 4 }), (groups) => {
         const { sums, sum } = weightsOf(objects(groups));
         const all = groups.reduce((total, { weight }) => total + weight, 0);

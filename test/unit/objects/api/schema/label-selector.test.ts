@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { isNamespaceAdmitted, matchesLabels, parseResource, type LabelSelector } from '#api';
 import { addressPool } from '../objects.ts';
 
@@ -59,9 +59,9 @@ describe('matchesLabels', () => {
     it(`${what}: ${is}`, () => assert.equal(matchesLabels(selector, labels), is));
   }
 
-  it('an operator and its opposite never agree', () => {
+  it('an operator and its opposite never agree', async () => {
     const words = fc.constantFrom('a', 'b', 'c');
-    fc.assert(
+    await fc.assert(
       fc.property(words, fc.array(words), fc.dictionary(words, words), (key, values, labels) => {
         const ask = (operator: 'In' | 'NotIn' | 'Exists' | 'DoesNotExist') =>
           matchesLabels({ matchExpressions: [{ key, operator, values }] }, labels);

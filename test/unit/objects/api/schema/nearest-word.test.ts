@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { nearestWord } from '../../../../../src/objects/api/schema/nearest-word.ts';
 
 const fields = [
@@ -32,8 +32,8 @@ describe('nearestWord', () => {
     it(`${written.slice(0, 20)} → ${meant}`, () => assert.equal(nearestWord(written, fields), meant));
   }
 
-  it('finds a known word itself, and one with a letter doubled', () => {
-    fc.assert(
+  it('finds a known word itself, and one with a letter doubled', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...fields), fc.nat(), (word, seed) => {
         const at = seed % word.length;
         assert.equal(nearestWord(word, fields), word);
