@@ -174,6 +174,7 @@ function routeRequests(routes: readonly HttpRoute[]): readonly (string | undefin
     gatewaysOf: () => gateways,
     gatewayClass: () => undefined,
     balancingPolicy: () => undefined,
+    proxySendersOf: () => undefined,
     service: () => undefined,
   };
   const { desired } = new Translation(world, { allocations: [], rejectedCertificates: new Map() });
