@@ -33,6 +33,7 @@ function withEveryTree(rules: PacketRules, hasTunnel = false): PacketRules {
     sourceNat: claims,
     servedHere: claims,
     ftp: claims,
+    remotePorts: claims.map(({ vip, protocol, port, endPort }) => ({ vip, protocol, port, endPort })),
     // Other ports, because a port has only one of the two relays.
     routed: claims.map((claim) => ({ ...claim, port: claim.port + 1, endPort: claim.endPort + 1 })),
     ring: {
