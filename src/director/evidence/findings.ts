@@ -87,8 +87,9 @@ export function ignoreScansAndLoneSyns(
     loneSyns.length < floodAttempts && sinceFirstLoneSyn.every(({ outcome }) => isFault(outcome));
   const hasUnaffectedServer =
     new Set(loneSyns.map(({ flow }) => flow.client)).size > 1 &&
-    [...Map.groupBy(sinceFirstLoneSyn, ({ server }) => server).values()].some(
-      (serverAttempts) =>
+    [...Map.groupBy(sinceFirstLoneSyn, ({ server }) => server)].some(
+      ([server, serverAttempts]) =>
+        server !== undefined &&
         serverAttempts.length >= 8 &&
         serverAttempts.filter(isLoneSyn).length / serverAttempts.length <
           loneSyns.length / sinceFirstLoneSyn.length / 8,

@@ -29,12 +29,16 @@ const from = (network: number, host: number) => ({ client: parseIpAddress(`10.0.
 type Traffic = (second: number, server: string) => readonly Partial<Flow>[];
 
 /** @returns the record, and the servers that it reports at each second */
-function run(traffic: Traffic, { seconds = 60, isNat = true } = {}) {
+function run(traffic: Traffic, { seconds = 60, isNat = true, serversKnownUntil = Infinity } = {}) {
   const record = new ServiceRecord();
   const reported = Array.from({ length: seconds }, (_, second) => {
     for (const server of ['a', 'b'])
       for (const parts of traffic(second, server))
-        record.samples.push({ flow: { ...silent, startMs: 1000 * second, ...parts }, server, isNat });
+        record.samples.push({
+          flow: { ...silent, startMs: 1000 * second, ...parts },
+          server: second < serversKnownUntil ? server : undefined,
+          isNat,
+        });
     if (second % 2 === 1) {
       record.expire(1000 * second + 600, () => {});
       record.evaluate({ serverCount: 2, responds: true }, 1000 * second + 600);
@@ -200,6 +204,11 @@ describe('the record of a service', () => {
       for (const isNat of [true, false])
         assert.deepEqual(new Set(run(traffic, { isNat }).reported), new Set(['']));
     });
+
+  it('is quiet after a flood, when the sample no longer shows the servers of its clients', () => {
+    const traffic: Traffic = (at) => [served, ...(at < 30 ? [1, 2, 3, 4] : []).map((one) => from(one, at))];
+    assert.deepEqual(new Set(run(traffic, { serversKnownUntil: 30 }).reported), new Set(['']));
+  });
 
   it('forgets the failures of a server that was taken out of service', () => {
     const { record } = run(() => [lost]);
