@@ -56,9 +56,10 @@ const builds = [
 const seed = Number(process.env['LVS_FUZZ_SEED'] ?? 1);
 
 for (const generate of [generateOverlaps, generateHosts])
-  it(`protects what either release protected, and routes the rest as 0.4.0 (${generate.name})`, (test) => {
+  it(`protects what either release protected, and routes the rest as 0.4.0 (${generate.name})`, async (test) => {
     const counts = { requests: 0, protectedAgain: 0 };
-    for (const [host, own] of Map.groupBy(generate(seed, 1500), ({ spec }) => spec.rules[0].host)) {
+    const ingresses = await generate(seed, 1500);
+    for (const [host, own] of Map.groupBy(ingresses, ({ spec }) => spec.rules[0].host)) {
       const guarded = own.filter(({ metadata }) =>
         /auth-|source-range|deny all/.test(JSON.stringify(metadata)),
       );

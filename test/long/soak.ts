@@ -65,7 +65,8 @@ export class Soak {
 
   async #measure(subject: Subject): Promise<Record<string, number>> {
     const state = await subject.measureState();
-    const series = (await subject.scrape()).split('\n').filter((line) => /^\w/.test(line)).length;
+    // Each kind of garbage collection gets its series when it first runs.
+    const series = (await subject.scrape()).match(/^(?!nodejs_gc_)\w/gm).length;
     const heap = Number(await this.#ask(subject, 'SIGWINCH', 'size'));
     return { heap, series, descriptors: readdirSync(`/proc/${subject.pid}/fd`).length, ...state };
   }

@@ -74,7 +74,7 @@ for (let seed = first; seed <= last; seed++)
   test(`seed ${seed}: a service is degraded exactly while servers fail half of its clients`, async () => {
     const services = listServices();
     const histories = (await fc.sample(fc.noBias(anyHistory), { seed, numRuns: services.length })).map(
-      (drawn, at) => ({ ...drawn, service: services[at], course: '' }),
+      (drawn, at) => ({ ...drawn, service: services[at], course: '', status: undefined }),
     );
     // A DR or TUN client that is refused sends one SYN, as a flood does. That shows only beside a server without any.
     for (const one of histories)
@@ -87,6 +87,7 @@ for (let seed = first; seed <= last; seed++)
       const troubles = site.troubles();
       for (const history of histories) {
         history.course += troubles[history.service.name]?.[0] ?? '.';
+        if (history.service.name in troubles) history.status = site.statusOf(history.service.name);
         for (const kind of history.visitors) visitors[kind](history.service);
       }
     };
@@ -101,8 +102,10 @@ for (let seed = first; seed <= last; seed++)
       }
       await site.knock([...services, ...services], 40, { clientOf, eachSecond });
     }
+    // The kernel draws the sequence numbers, so a report may take the whole fault. service-record.test.ts checks that
+    // 99 of 100 come within 30 s.
     const wrong = histories.filter(
-      ({ servers, course }) => !(servers.length === 0 ? /^\.+$/ : /^\.{1,29}D+\.{1,40}$/).test(course),
+      ({ servers, course }) => !(servers.length === 0 ? /^\.+$/ : /^\.{1,39}D+\.{1,40}$/).test(course),
     );
     assert.deepEqual(
       wrong.map((one) => JSON.stringify(one)),

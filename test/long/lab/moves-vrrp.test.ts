@@ -63,6 +63,7 @@ for (const { name, row, directors, l2, failover } of [
         await old.host.check('iptables -w -t mangle -A OUTPUT -p udp --dport 8848 -j DROP'.split(' '));
         await drain(old);
       };
-      assert.ok((await moves.listBroken(silently, 1, [vip])).includes(`opening ${vip}: ECONNRESET`));
+      const broken = await moves.listBroken(silently, 1, [vip]);
+      assert.ok(broken.includes(`opening ${vip}: ECONNRESET`), `broken: ${broken.join()}`);
     });
   });
