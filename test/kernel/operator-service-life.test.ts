@@ -138,11 +138,11 @@ it('clients are served while kube-proxy starts again on all nodes', async () => 
   // Three failures in a row are enough elsewhere.
   for (let count = 0; count < 70; count++) {
     for (const answer of Object.keys(await rig.ask(1, count % 2 === 0 ? rig.vip : rig.vip6)))
-      if (!served.has(answer)) lost.push(answer);
+      if (!served.has(answer)) lost.push(`client ${count}: ${answer}`);
     await sleep(100);
   }
   await edit('-D');
-  assert.deepEqual(lost, []);
+  if (lost.length > 0) assert.fail([...lost, await rig.explain()].join('\n'));
 });
 
 it('a new address serves as soon as it is written, and the other Service keeps the old one', async () => {

@@ -57,6 +57,8 @@ for (const { name, row, directors, l2, failover } of [
     });
 
     it('the control: handshakes break if the sync of the old master does not arrive', async () => {
+      // With spread, the directors of the tests above take their VIPs back after a minute, and sync the handshakes.
+      await sleep(60_000);
       const [vip] = moves.vips.toReversed();
       const [old] = await site.roles(vip);
       const silently = async () => {
