@@ -102,11 +102,13 @@ for (let seed = first; seed <= last; seed++)
       }
       await site.knock([...services, ...services], 40, { clientOf, eachSecond });
     }
-    // The kernel draws the sequence numbers, so a report may take the whole fault. service-record.test.ts checks that
-    // 99 of 100 come within 30 s.
-    const wrong = histories.filter(
-      ({ servers, course }) => !(servers.length === 0 ? /^\.+$/ : /^\.{1,39}D+\.{1,40}$/).test(course),
-    );
+    const wrong = histories.filter(({ servers, victims, service, course }) => {
+      // The kernel draws the sequence numbers, so such a report may take the whole fault. service-record.test.ts checks
+      // that 99 of 100 come within 30 s.
+      const isRandom = victims === 'odd sequence numbers' || service.method === 'SNAT';
+      const reported = isRandom ? /^\.{1,39}D+\.{1,40}$/ : /^\.{1,29}D+\.{1,40}$/;
+      return !(servers.length === 0 ? /^\.+$/ : reported).test(course);
+    });
     assert.deepEqual(
       wrong.map((one) => JSON.stringify(one)),
       [],
