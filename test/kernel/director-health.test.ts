@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
+import { disableTimeWait } from '../lab/time-wait.ts';
 import { sendRequests, startServer, type RunningServer } from '../lab/traffic.ts';
 import { timeUntil, until } from '../support/until.ts';
 import { Eyes } from './director-eyes.ts';
@@ -17,6 +18,7 @@ const rips = ['198.51.100.11', '198.51.100.12'] as const;
 
 before(async () => {
   network = await layOutNetwork({ realServers: 2 });
+  await Promise.all(network.realServers.map(disableTimeWait));
   servers.push(...(await Promise.all(network.realServers.map(serve))));
   director = new LabDirector(network.director, { 'pool.yaml': labPool });
   for (const [name, vip, spec] of services()) {
@@ -58,7 +60,7 @@ function weights(name: string): (number | undefined)[] {
 
 function send(name: string, count: number) {
   const host = services().find(([known]) => known === name)?.[1] ?? '';
-  return sendRequests(network.client, { host, port: 80, count, timeoutMs: 1500 });
+  return sendRequests(network.client, { host, port: 80, count });
 }
 
 describe('a director that checks its real servers', () => {
@@ -82,8 +84,8 @@ describe('a director that checks its real servers', () => {
     assert.equal(weights('http')[0] ?? 0, 0);
     const unchecked = await send('unchecked', 20);
     assert.deepEqual(
-      [unchecked.failed, unchecked.byServer],
-      [0, { server2: 20 }],
+      [unchecked.failures, unchecked.byServer],
+      [{}, { server2: 20 }],
       'its refusals take it out',
     );
   });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { LabDirector } from '../lab/director-process.ts';
 import { layOutNetwork, type LabNetwork } from '../lab/network.ts';
+import { disableTimeWait } from '../lab/time-wait.ts';
 import { sendRequests, startServers, type RequestCounts, type RunningServer } from '../lab/traffic.ts';
 import { until } from '../support/until.ts';
 import { Eyes, readStatus } from './director-eyes.ts';
@@ -55,6 +56,7 @@ const recover = (number: number) => servers[number - 1]?.answer({});
 
 before(async () => {
   network = await layOutNetwork({ realServers: 6 });
+  await Promise.all(network.realServers.map(disableTimeWait));
   servers = await startServers(network.realServers, { http: [port] });
   director = new LabDirector(network.director, { 'pool.yaml': labPool });
   for (const [name, spec] of Object.entries(specs)) {

@@ -76,6 +76,29 @@ test('servers that crash together and stay down refuse no client', async (contex
     assert.equal((await ask(vip)).server, 'server3');
 });
 
+test('a client is served if its next server still has its port in TIME_WAIT from another VIP', async (context) => {
+  const { network, sockets, servers, rips, vip, accepted, start, close, ask } = await layOut(context);
+  const otherVip = network.vip4(1);
+  await start(
+    virtualService('web', vip, { scheduler: 'rr' }),
+    realServer('web', rips.slice(0, 2)),
+    virtualService('other', otherVip),
+    realServer('other', rips[1]),
+  );
+  // Sequence numbers then decide for each port whether the server rejects the SYN, so about half of them are.
+  await network.client.sysctl({ 'net/ipv4/tcp_timestamps': 0 });
+  const ports = Array.from({ length: 40 }, (_, index) => ({ fromPort: 20_000 + index }));
+  await Promise.all(ports.map((port) => sockets.hold(network.client, otherVip, 80, port)));
+  for (const socket of accepted.get(servers[1])) socket.end();
+  await sleep(1000);
+
+  close(servers[0]);
+  const answers = await Promise.all(ports.map((port) => ask(vip, 80, port)));
+  assert.deepEqual(new Set(answers.map(({ server, outcome }) => server ?? outcome)), new Set(['server2']));
+  const slowestMs = Math.max(...answers.map(({ ms }) => ms));
+  assert.ok(slowestMs > 1500 && slowestMs < 3500, `some need a third SYN: ${slowestMs} ms`);
+});
+
 test('a server that closes its port keeps its connections, is reported, and returns', async (context) => {
   const { network, sockets, director, servers, rips, vip, accepted, start, open, close, askDuring } =
     await layOut(context);
