@@ -67,6 +67,19 @@ test('an isolated director serves beside a drained one, and beside one that has 
   assert.deepEqual([site.watch.owners(vip), await ask()], [[second.host], 'answered']);
 });
 
+test('the restart of an isolated director moves no VIP while the other one is isolated too', async (context) => {
+  const { site, vip, dropChecksOf } = await layOut(context);
+  await dropChecksOf(...site.directors);
+  const [master, backup] = await site.roles();
+  for (const director of [backup, master]) {
+    const owners = await site.watch.ownersDuring(vip, async () => {
+      await site.restart(director);
+      await sleep(20_000);
+    });
+    assert.deepEqual(owners, [master.host.name]);
+  }
+});
+
 test('a drained routed master withdraws its VIPs beside an isolated director', async (context) => {
   const { site, vip, dropChecksOf } = await layOut(context, { announce: { routed: {} } });
   const announces = async ({ host }: SiteDirector) =>

@@ -38,7 +38,7 @@ import { streamStats } from '../stats/start-stats.ts';
 import { TrafficReader } from '../endpoint/traffic-reader.ts';
 import { DirectorWeights } from '../weights/director-weights.ts';
 import type { WeightLoopOptions } from '../weights/weight-loop.ts';
-import { FailoverFollower } from './failover-follower.ts';
+import { FailoverFollower, type FailoverFollowerOptions } from './failover-follower.ts';
 import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 import { createFailureFollower } from './failed-actions.ts';
 import { PortClashMonitor } from './host-listeners.ts';
@@ -147,7 +147,7 @@ export function openActiveDirector(options: ActiveDirectorOptions): ActiveDirect
       onReasonChange: () => statusReporter.refresh(),
     });
     const bgp = new BgpFollower({ ...options, host, peers }, () => agent.wake('BGP'));
-    const failover = host.failover && new FailoverFollower(host.failover, { ...options, host, scripts });
+    const failover = openFailoverFollower({ ...options, scripts, wasIsolated }, host);
     const evidenceWatch = openEvidenceWatch(options, { host, statusReporter, transitionLog });
     const hooks = scripts && createHookFollower(scripts);
     // The hooks come after the failover, because they need the state of the VRRP election.
@@ -273,6 +273,13 @@ function startHostPolling(
   };
   poll();
   return () => cancel();
+}
+
+function openFailoverFollower(
+  options: Omit<FailoverFollowerOptions, 'host'>,
+  host: Host,
+): FailoverFollower | undefined {
+  return host.failover && new FailoverFollower(host.failover, { ...options, host });
 }
 
 function openChecks(

@@ -31,6 +31,8 @@ import type { Follower, FollowerReport, AppliedReconcile } from './follower.ts';
 export interface FailoverFollowerOptions {
   readonly host: Pick<Host, 'state' | 'traffic'>;
   readonly scripts?: Pick<DirectorScripts, 'failingScripts' | 'scriptsAdjustingPriority'> | undefined;
+  /** Whether the previous process was isolated. */
+  readonly wasIsolated?: boolean | undefined;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly metrics?: DirectorMetrics | undefined;
@@ -140,6 +142,7 @@ export class FailoverFollower implements Follower {
       hasHealthyServers: fitness.canBeRoutedMaster,
       routedVips: caches.memo(selectRoutedVips, desired.vips, {}),
       isDrained: maintenance !== undefined,
+      wasIsolated: this.#options.wasIsolated,
       uplinks: host.uplinkHistory.uplinks,
       // For each service, whether this director has a working real server for it.
       services: this.#failover.needsReconcile

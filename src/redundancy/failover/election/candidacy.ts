@@ -31,6 +31,8 @@ export interface CandidacyFacts {
    */
   readonly canServe: boolean;
   readonly isDrained: boolean;
+  /** Whether the director's previous process was isolated. @default false */
+  readonly wasIsolated?: boolean | undefined;
   /** Whether the director renews the heartbeat file, which tells keepalived that it can serve. */
   readonly hasHeartbeat: boolean;
   /** The interfaces with shared VIPs (those that VRRP moves) that have no link. The VRRP interface is not listed. */
@@ -133,6 +135,7 @@ export class Candidacy {
       services: allServices = [],
       isDrained = false,
       canServe = false,
+      wasIsolated = false,
       failingScripts = [],
     } = this.#facts ?? {};
     // With `Late`, a fault counts after a delay, and stops counting at once. With `Early`, it counts at once, and for a
@@ -140,6 +143,10 @@ export class Candidacy {
     const timing = isMaster && this.hasContact ? 'Late' : 'Early';
     const isLost = ({ name }: ServiceAvailability): boolean => this.#lostServices.has(name, timing);
     const isServed = (service: ServiceAvailability): boolean => !isLost(service) || service.hasFallback;
+    // After a restart, the silent servers that an isolated director kept in use count as up until their checks have
+    // failed again. A backup must not preempt on that basis.
+    const isConfirmed = (service: ServiceAvailability): boolean =>
+      isServed(service) && (isMaster || !wasIsolated || !this.#isUntested(service));
     const services = allServices.filter(({ vips }) => vips.some(covers));
     const vipsOfDeadLinks = [...vipsByLink].flatMap(([name, ips]) =>
       this.#deadLinks.has(name, timing) ? [ips] : [],
@@ -164,7 +171,7 @@ export class Candidacy {
           : services.filter((service) => !isLost(service) && this.#isUntested(service)).length,
       isAllLost: services.length > 0 && !services.some(isServed),
       serves:
-        services.length === 0 || reachableServices.some(isServed)
+        services.length === 0 || reachableServices.some(isConfirmed)
           ? 'Somebody'
           : isUnconfirmed
             ? 'Unconfirmed'

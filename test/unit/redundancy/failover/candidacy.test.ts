@@ -113,6 +113,16 @@ describe('the priority of a director', () => {
     assert.ok(backup({}, 12) > master({ services: services(2, 1) }), 'the control');
   });
 
+  it('does not let the restart of an isolated backup outrank an isolated master', () => {
+    const silent = { services: services(2, 2, { hasServerInUse: true }), canServe: false };
+    const restart = (isMaster, wasIsolated, later) =>
+      live(isMaster, [9, { wasIsolated }], [20, { ...later, wasIsolated }]);
+    assert.equal(Math.max(...restart(false, true, silent)), master(silent));
+    assert.ok(Math.max(...restart(false, false, silent)) > master(silent), 'the control');
+    assert.equal(restart(false, true, {}).at(-1), backup({}, 29), 'its servers respond again');
+    assert.deepEqual(restart(true, true, silent), restart(true, false, silent), 'a master keeps its rank');
+  });
+
   it('lets a preferred director preempt only after a minute in which it was not alone', () => {
     const candidacy = new Candidacy();
     const isSteadyAt = (second, isAlone) => {
