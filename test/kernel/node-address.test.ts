@@ -215,6 +215,8 @@ suite("services on a director's own address, beside a second director and an ord
     }
     await rig.untilServedBy([own.host], vip, 90);
     await rig.untilSays('loop', /TCP 192.0.2.1:80 is a virtual service/, realServerType);
+    // The controller can write that status before the director has opened the port.
+    await until('the port refuses', async () => (await rig.sample(client, vip, 91)).includes('ECONNREFUSED'));
     assert.deepEqual(await rig.sample(client, vip, 91), ['ECONNREFUSED']);
   });
 
