@@ -215,9 +215,10 @@ suite("services on a director's own address, beside a second director and an ord
     }
     await rig.untilServedBy([own.host], vip, 90);
     await rig.untilSays('loop', /TCP 192.0.2.1:80 is a virtual service/, realServerType);
-    // The controller can write that status before the director has opened the port.
-    await until('the port refuses', async () => (await rig.sample(client, vip, 91)).includes('ECONNREFUSED'));
-    assert.deepEqual(await rig.sample(client, vip, 91), ['ECONNREFUSED']);
+    // IPVS refuses with an ICMP error, and the kernel sends a client at most six of them at once.
+    const questions = Array.from({ length: 4 }, () => ({ vip, port: 91 }));
+    for (const { outcome } of await rig.sockets.askMany(client, questions))
+      assert.equal(outcome, 'ECONNREFUSED');
   });
 
   test('a program of the host is named, and gets its port back as soon as the pool drops it', async () => {
