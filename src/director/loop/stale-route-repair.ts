@@ -12,8 +12,11 @@ import { listVipsOf } from '../host/shared-connections.ts';
 
 /** The time that the kernel's worker needs to expire the connections of deleted servers. */
 const expiryMs = 30;
-/** An address resolution that began before this host had the VIP is pending for this long. */
-const resolutionMs = 3000;
+/**
+ * An address resolution that began before this host had the VIP is pending for at most this long. It has three probes
+ * of a second each, and the kernel's timers fire late.
+ */
+const resolutionMs = 3500;
 
 /**
  * Makes the plan delete a DR server for a moment, and add it again, if its old connections break its route. Servers are
@@ -30,8 +33,11 @@ export class StaleRouteRepair {
    * true if this process has seen their method change, and false if they were already in the kernel at its start.
    */
   readonly #suspectServers = new Map<string, boolean>();
-  /** When each VIP was last not on this host. An ARP request for it is normal then, and no sign of a broken route. */
-  readonly #absentAtMs = new Map<IpAddress, number>();
+  /**
+   * When each VIP was first seen on this host or last repaired, and Infinity while it is elsewhere. An ARP request for
+   * it is normal until then, and no sign of a broken route.
+   */
+  readonly #presentSinceMs = new Map<IpAddress, number>();
   readonly #toRepair = new Set<string>();
   /** The servers that are deleted from the kernel at the moment, and return at `dueAtMs`. */
   #deletedServers: readonly string[] = [];
@@ -108,8 +114,10 @@ export class StaleRouteRepair {
     };
     const isResolvingOwnVip = (vip: IpAddress): boolean => {
       if (!conflicts.isBound(vip) || failover?.isHeldElsewhere(vip) === true)
-        this.#absentAtMs.set(vip, nowMs);
-      return unresolvedIps.has(vip) && nowMs - (this.#absentAtMs.get(vip) ?? this.#startMs) > resolutionMs;
+        this.#presentSinceMs.set(vip, Infinity);
+      else if (this.#presentSinceMs.get(vip) === Infinity) this.#presentSinceMs.set(vip, nowMs);
+      const presentMs = nowMs - (this.#presentSinceMs.get(vip) ?? this.#startMs);
+      return unresolvedIps.has(vip) && presentMs > resolutionMs;
     };
     const getsClients = (entry: string): boolean => {
       const key = serviceOfEntry(entry);
@@ -125,7 +133,7 @@ export class StaleRouteRepair {
     const changed = failing.filter(([, wasChangeSeen]) => wasChangeSeen);
     for (const [entry] of changed.length > 0 ? changed : failing) {
       this.#toRepair.add(entry);
-      for (const vip of vipsOf(entry)) this.#absentAtMs.set(vip, nowMs);
+      for (const vip of vipsOf(entry)) this.#presentSinceMs.set(vip, nowMs);
     }
   }
 }

@@ -87,6 +87,19 @@ describe('servers that have changed to DR', () => {
       ['b', 'a'],
     ));
 
+  for (const [intervalMs, repairAtMs] of [
+    [1000, 15_000],
+    [3000, 19_000],
+    [10_000, 30_000],
+  ])
+    it(`stay until a resolution from before a takeover has ended, with a check every ${intervalMs} ms`, () => {
+      const rig = new Rig(direct, direct);
+      let nowMs = 10_000;
+      rig.host.failover.isHeldElsewhere = () => nowMs === 10_000;
+      while (rig.at(nowMs) === '' && nowMs < 60_000) nowMs += intervalMs;
+      assert.equal(nowMs, repairAtMs);
+    });
+
   for (const [what, prepare, nowMs = 4000] of [
     ['while the host looks for nothing', ({ host }) => (host.traffic.listUnresolvedNeighbours = () => [])],
     ['while the VIP is not bound', ({ host }) => (host.conflicts.isBound = () => false)],
@@ -96,7 +109,7 @@ describe('servers that have changed to DR', () => {
       'once they have been added anew',
       (rig) => [{}, direct, direct].forEach((servers) => rig.write(servers)),
     ],
-    ['for three seconds after the start', () => {}, 3000],
+    ['while a resolution from before the start can last', () => {}, 3250],
   ])
     it(`stay ${what}`, () => {
       const rig = new Rig(nat, direct);
