@@ -55,22 +55,22 @@ export class ConnectionSearch {
     const byPriority: Connection[][] = [[], [], []];
     let matched = 0;
     yield '{"schemaVersion":1,';
-    let firstScanMatches = new Set<string>();
+    // Linux 6.1 resumes each page by position. It repeats an entry for each earlier one that has been added meanwhile.
+    const listed = new Set<string>();
     const collect = (entry: ConnectionTableEntry): void => {
       const found = describeIfMatching(entry);
-      if (found === undefined || firstScanMatches.has(connectionKeyOf(found))) return;
+      if (found === undefined || listed.has(connectionKeyOf(found))) return;
       matched++;
       const group = byPriority.at(['STICKY', 'ESTABLISHED'].indexOf(found.state)) ?? [];
-      if (group.length < query.limit) group.push(found);
+      if (group.length >= query.limit) return;
+      group.push(found);
+      listed.add(connectionKeyOf(found));
     };
     const endMs = this.#clock.monotonicMs() + 1000 * query.seconds;
     const incompleteReason = yield* this.#scan(query.seconds, collect);
-    // The table is scanned a second time, because Linux 6.1 resumes each page by position, and so skips an entry for
-    // each earlier one that has expired meanwhile.
-    if (incompleteReason === undefined && matched <= query.limit) {
-      firstScanMatches = new Set(byPriority.flat().map(connectionKeyOf));
+    // It also skips an entry for each earlier one that has expired, so the table is scanned a second time.
+    if (incompleteReason === undefined && matched <= query.limit)
       yield* this.#scan((endMs - this.#clock.monotonicMs()) / 1000, collect);
-    }
     // A gap tells the user what the result lacks, and why.
     const gap = (text: string): MissingData => ({
       subject: 'connections',

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { gunzipSync } from 'node:zlib';
 import { BatchSocket, writePacket } from '../../../bench/connections/crowd.ts';
 import { ACK, RST, SYN } from '../../../src/kernel/capture/uapi.ts';
@@ -227,6 +228,8 @@ test('a support bundle has the reports', async () => {
 
 test('connections finds the server and the sticky entry of a client of a port range', async () => {
   clearInterval(load);
+  // Linux 6.1 skips entries while others expire, and those of the load last ten seconds.
+  await sleep(15_000);
   const { vip, port } = services[5];
   await site.network.realServers[1].check(['iptables', '-F', 'INPUT']);
   const { server } = await site.sockets.hold(site.network.client, vip, port, { from: '10.20.7.7' });

@@ -6,7 +6,8 @@ import { parseConnectionEntry } from '#ipvs';
 import { parseConnectionList } from '#overview';
 import { desire } from '../../balancing/plan/world.ts';
 
-const lineOf = (state: string): string => `TCP CB007107 1000 C000020A 0050 0A000001 1F90 ${state}     899\n`;
+const lineOf = (state: string, port = 1000): string =>
+  `TCP CB007107 ${port} C000020A 0050 0A000001 1F90 ${state}     899\n`;
 
 /** Each chunk takes a second. */
 async function search(chunks: readonly string[], limit = 10, later = chunks) {
@@ -23,7 +24,8 @@ async function search(chunks: readonly string[], limit = 10, later = chunks) {
 
 describe('a search for connections', () => {
   it('keeps established ones at its limit, and counts all', async () => {
-    const { connections, gaps } = await search([lineOf('TIME_WAIT').repeat(5), lineOf('ESTABLISHED')], 1);
+    const closed = Array.from({ length: 5 }, (_, at) => lineOf('TIME_WAIT', 1001 + at));
+    const { connections, gaps } = await search([closed.join(''), lineOf('ESTABLISHED')], 1);
     assert.partialDeepStrictEqual(connections, [
       { client: '203.0.113.7:4096', server: '10.0.0.1:8080', state: 'ESTABLISHED' },
     ]);
@@ -31,11 +33,20 @@ describe('a search for connections', () => {
   });
 
   it('finds an entry that the kernel has skipped at first, and lists none twice', async () => {
-    const skipped = lineOf('ESTABLISHED').replace(' 1000 ', ' 1001 ');
+    const skipped = lineOf('ESTABLISHED', 1001);
     const { connections, gaps } = await search([lineOf('ESTABLISHED')], 10, [lineOf('CLOSE') + skipped]);
     assert.deepEqual(
       [connections.map(({ client }) => client), gaps],
       [['203.0.113.7:4096', '203.0.113.7:4097'], []],
+    );
+  });
+
+  it('lists an entry once that the kernel repeats within a scan', async () => {
+    const [first, second] = [lineOf('ESTABLISHED'), lineOf('ESTABLISHED', 1001)];
+    const { connections, matched } = await search([first.repeat(3)], 10, [second.repeat(2)]);
+    assert.deepEqual(
+      [connections.map(({ client }) => client), matched],
+      [['203.0.113.7:4096', '203.0.113.7:4097'], 2],
     );
   });
 
@@ -55,7 +66,7 @@ describe('a search for connections', () => {
   });
 
   it('ends after its time, and says so', async () => {
-    const { matched, gaps } = await search(Array.from({ length: 9 }, () => lineOf('CLOSE')));
+    const { matched, gaps } = await search(Array.from({ length: 9 }, (_, at) => lineOf('CLOSE', 1000 + at)));
     assert.equal(matched, 3);
     assert.match(gaps[0].message, /searched only 3 entries/);
   });
