@@ -14,6 +14,7 @@ const versions = [
   ['553a870', '0.5.0'],
   ['6caaf15', '0.6.0'],
   ['d481414', '0.7.0'],
+  ['2e897ca', '0.8.0'],
 ] as const;
 
 export type Release = (typeof versions)[number][0];
